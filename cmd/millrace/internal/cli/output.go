@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -42,7 +43,9 @@ func (s *Session) Print(v any, text func() error) error {
 
 // table collects rows and prints them in aligned columns. Control characters in cells are escaped.
 type table struct {
-	w      *tabwriter.Writer
+	w *tabwriter.Writer
+	// out collects the writes of w, which makes one for each cell and its padding.
+	out    *bufio.Writer
 	indent string
 }
 
@@ -58,7 +61,8 @@ func NewNumberTable(out io.Writer, columns ...string) *table {
 }
 
 func newTable(out io.Writer, indent string, flags uint, columns []string) *table {
-	t := &table{w: tabwriter.NewWriter(out, 0, 0, 2, ' ', flags), indent: indent}
+	t := &table{out: bufio.NewWriter(out), indent: indent}
+	t.w = tabwriter.NewWriter(t.out, 0, 0, 2, ' ', flags)
 	fmt.Fprintln(t.w, indent+strings.Join(columns, "\t"))
 	return t
 }
@@ -73,7 +77,7 @@ func (t *table) Row(cells ...any) {
 }
 
 // Flush prints the table.
-func (t *table) Flush() error { return t.w.Flush() }
+func (t *table) Flush() error { return cmp.Or(t.w.Flush(), t.out.Flush()) }
 
 // List describes the output of a list command.
 type List[T any] struct {
