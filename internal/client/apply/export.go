@@ -18,6 +18,7 @@ import (
 	"millrace/internal/base/foreigntext"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/system/parallel"
 	"millrace/node/access"
 	"millrace/node/config"
 	"millrace/node/schemas"
@@ -335,13 +336,16 @@ func (e *Export) AddVersion(subject string, number int32, s Schema) {
 func (e *Export) AddCompatibility(ctx context.Context, r Registry) (err error) {
 	e.Notes = append(e.Notes, "Schema ids, deleted versions, modes, metadata and rules are not included; `millrace schema import` copies them. "+
 		"Subjects that the caller may not describe are missing.")
-	for name, subject := range e.Schemas {
-		if subject.Compatibility, err = r.Compatibility(ctx, name); err != nil {
-			return err
-		}
-		if subject.Compatibility == "" && len(subject.Versions) > 1 {
+	err = parallel.Each(slices.Sorted(maps.Keys(e.Schemas)), func(name string) (err error) {
+		subject := e.Schemas[name]
+		subject.Compatibility, err = r.Compatibility(ctx, name)
+		if err == nil && subject.Compatibility == "" && len(subject.Versions) > 1 {
 			subject.Compatibility = inheritedLevel
 		}
+		return err
+	})
+	if err != nil {
+		return err
 	}
 	e.Compatibility, err = r.Compatibility(ctx, "")
 	return err

@@ -10,6 +10,7 @@ import (
 
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/system/parallel"
 	"millrace/node/schemas"
 )
 
@@ -19,7 +20,7 @@ type Schema struct {
 	References []schemas.Reference
 }
 
-// Registry is a Schema Registry. The subject "" stands for the whole registry.
+// Registry is a Schema Registry. The subject "" stands for the whole registry. It must be safe for concurrent use.
 type Registry interface {
 	// Lookup returns the version of a subject that is the schema, or 0.
 	Lookup(ctx context.Context, subject string, s Schema) (int32, error)
@@ -70,11 +71,26 @@ func (r schemaResolver) number(ctx context.Context, v *version) (int32, error) {
 	return n, err
 }
 
+// lookUpIndependent finds the numbers of the versions that refer to no other declared one, several at a time.
+func (r schemaResolver) lookUpIndependent(ctx context.Context, versions []*version) error {
+	independent := slices.DeleteFunc(slices.Clone(versions), func(v *version) bool {
+		return slices.ContainsFunc(v.targets, func(target *version) bool { return target != nil })
+	})
+	numbers, err := parallel.Map(independent, func(v *version) (int32, error) {
+		n, err := r.registry.Lookup(ctx, v.subject.Name, v.Schema)
+		return n, registryError(ctx, v.position(), v.subject.ID, err)
+	})
+	for i, n := range numbers {
+		r.numbers[independent[i]] = n
+	}
+	return err
+}
+
 func (v *version) position() string { return fmt.Sprintf("%s:%d", v.subject.file.path, v.line) }
 
 // registryError adds the position in the file, which a wrapped error would lose when it is explained.
 func registryError(ctx context.Context, position string, id ID, err error) error {
-	if ctx.Err() != nil {
+	if err == nil || ctx.Err() != nil {
 		return err
 	}
 	return &admin.Error{Kind: admin.Rejected, Message: fmt.Sprintf("%s: %v: %v", position, id, err), Hint: "nothing was changed"}
@@ -86,21 +102,27 @@ func (c *Cluster) compareSchemas(ctx context.Context, p *Plan) error {
 	}
 	// The registry can check only the next version of a subject, and only under its present level.
 	uncheckable := map[string]bool{}
-	for _, it := range p.spec.items() {
-		if it.Kind != kindSchema || it.Key != compatibilityKey {
-			continue
-		}
+	declared := slices.DeleteFunc(p.spec.items(), func(it *item) bool {
+		return it.Kind != kindSchema || it.Key != compatibilityKey
+	})
+	levels, err := parallel.Map(declared, func(it *item) (string, error) {
 		level, err := c.Registry.Compatibility(ctx, it.Name)
-		if err != nil {
-			return registryError(ctx, it.position(), it.ID, err)
-		}
-		if cmp.Or(level, inheritedLevel) != it.value {
+		return level, registryError(ctx, it.position(), it.ID, err)
+	})
+	if err != nil {
+		return err
+	}
+	for i, it := range declared {
+		if level := levels[i]; cmp.Or(level, inheritedLevel) != it.value {
 			p.Changes = append(p.Changes, &Change{Action: Update, ID: it.ID, Owner: it.file.owner, From: level, To: it.value, item: it})
 			uncheckable[it.Name] = true
 		}
 	}
 	r := schemaResolver{c.Registry, map[*version]int32{}}
 	order, _ := orderVersions(p.spec.items())
+	if err := r.lookUpIndependent(ctx, order); err != nil {
+		return err
+	}
 	for _, v := range order {
 		it := v.subject
 		n, err := r.number(ctx, v)
@@ -138,23 +160,21 @@ func (s Superseded) String() string {
 }
 
 func (c *Cluster) findSuperseded(ctx context.Context, p *Plan, numbers map[*version]int32) error {
-	for _, it := range p.spec.items() {
-		if len(it.versions) == 0 {
-			continue
-		}
-		declared := numbers[it.versions[len(it.versions)-1]]
-		if declared == 0 { // it becomes the latest
-			continue
-		}
-		latest, err := c.Registry.Latest(ctx, it.Name)
-		if err != nil {
-			return registryError(ctx, it.position(), it.ID, err)
-		}
-		if latest > declared {
-			p.Superseded = append(p.Superseded, Superseded{it.Name, declared, latest})
+	last := func(it *item) int32 { return numbers[it.versions[len(it.versions)-1]] }
+	// A version that is not registered yet becomes the latest.
+	registered := slices.DeleteFunc(p.spec.items(), func(it *item) bool {
+		return len(it.versions) == 0 || last(it) == 0
+	})
+	latest, err := parallel.Map(registered, func(it *item) (int32, error) {
+		n, err := c.Registry.Latest(ctx, it.Name)
+		return n, registryError(ctx, it.position(), it.ID, err)
+	})
+	for i, n := range latest {
+		if it := registered[i]; n > last(it) {
+			p.Superseded = append(p.Superseded, Superseded{it.Name, last(it), n})
 		}
 	}
-	return nil
+	return err
 }
 
 // observeDroppedSchemas reads whether dropped subjects and levels still exist. Files without schemas must not depend on a registry,

@@ -3,7 +3,6 @@ package applycmd
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -96,23 +95,12 @@ func exportSchemas(ctx context.Context, s *cli.Session, cluster *apply.Cluster, 
 		return err
 	}
 	defer client.Close()
-	var subjects []string
-	if err := client.Get(ctx, "/subjects", &subjects); err != nil {
+	versions, err := client.AllVersions(ctx, false)
+	if err != nil {
 		return err
 	}
-	for _, subject := range subjects {
-		var numbers []int32
-		if err := client.Get(ctx, "/subjects/"+registryclient.Segment(subject)+"/versions", &numbers); err != nil {
-			return err
-		}
-		slices.Sort(numbers)
-		for _, n := range numbers {
-			v, err := client.Version(ctx, subject, n)
-			if err != nil {
-				return err
-			}
-			e.AddVersion(subject, n, apply.Schema{Type: string(v.Format()), Text: v.Text, References: v.References})
-		}
+	for _, v := range versions {
+		e.AddVersion(v.Subject, v.Version, apply.Schema{Type: string(v.Format()), Text: v.Text, References: v.References})
 	}
 	return e.AddCompatibility(ctx, &remoteRegistry{client: client})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"sync"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
@@ -17,11 +18,15 @@ import (
 // schemas have had some.
 type remoteRegistry struct {
 	session *cli.Session
-	client  *registryclient.Client
-	failure error
+	// connecting guards client and failure, since requests are concurrent.
+	connecting sync.Mutex
+	client     *registryclient.Client
+	failure    error
 }
 
 func (r *remoteRegistry) connect(ctx context.Context) error {
+	r.connecting.Lock()
+	defer r.connecting.Unlock()
 	if r.client == nil && r.failure == nil {
 		r.client, r.failure = registryclient.Connect(ctx, r.session)
 	}

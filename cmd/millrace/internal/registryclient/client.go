@@ -17,12 +17,11 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
+	"millrace/internal/system/parallel"
 	"millrace/node/schemas"
 )
 
 const (
-	// Parallel is how many requests a command may have in flight.
-	Parallel = 8
 	// maxResponseBytes bounds the memory for one response.
 	maxResponseBytes = 256 << 20
 	// defaultTimeout limits a request of a command whose --timeout is unlimited.
@@ -61,7 +60,8 @@ func newClient(s *cli.Session, at *url.URL, config *tls.Config) *Client {
 		Timeout:       max(timeout, time.Second),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			DialContext: (&net.Dialer{Timeout: s.ConnectLimit()}).DialContext, TLSClientConfig: config.Clone(), MaxIdleConnsPerHost: Parallel,
+			DialContext: (&net.Dialer{Timeout: s.ConnectLimit()}).DialContext, TLSClientConfig: config.Clone(),
+			MaxIdleConnsPerHost: parallel.Requests,
 		},
 	}}
 }

@@ -69,7 +69,7 @@ func completePair(ctx context.Context, r *registryclient.Client, subject string,
 		}
 		return []string{"latest", given[0]}, nil
 	}
-	versions, err := readNumbers(ctx, r, subject, false)
+	versions, err := r.Numbers(ctx, subject, false)
 	if err != nil {
 		return nil, err
 	}

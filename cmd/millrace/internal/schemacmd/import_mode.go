@@ -10,6 +10,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
+	"millrace/internal/system/parallel"
 	"millrace/node/schemas"
 )
 
@@ -19,7 +20,7 @@ type modes map[string]schemas.Mode
 func readModes(ctx context.Context, r *registryclient.Client, scopes []string) (modes, error) {
 	var mu sync.Mutex
 	found := modes{}
-	return found, each(scopes, func(scope string) error {
+	return found, parallel.Each(scopes, func(scope string) error {
 		var said struct{ Mode schemas.Mode }
 		err := r.Get(ctx, scoped("/mode", scope)+"?defaultToGlobal=false", &said)
 		if err == nil {

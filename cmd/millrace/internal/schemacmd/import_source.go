@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"millrace/cmd/millrace/internal/registryclient"
+	"millrace/internal/system/parallel"
 	"millrace/node/schemas"
 )
 
@@ -31,7 +32,7 @@ func readSource(ctx context.Context, r *registryclient.Client) (_ *sourceState, 
 	for scope, id := range s.highest {
 		var said struct{ MaxID int32 }
 		err := r.Get(ctx, fmt.Sprintf("/schemas/ids/%d?fetchMaxId=true&subject=%s", id, url.QueryEscape(scope)), &said)
-		if err != nil && !unsupported(err) {
+		if err != nil && !registryclient.Unsupported(err) {
 			return nil, err
 		}
 		s.highest[scope] = max(id, said.MaxID)
@@ -52,10 +53,10 @@ func readSource(ctx context.Context, r *registryclient.Client) (_ *sourceState, 
 func readConfigs(ctx context.Context, r *registryclient.Client, scopes []string) (map[string]schemas.Config, error) {
 	var mu sync.Mutex
 	configs := map[string]schemas.Config{}
-	return configs, each(scopes, func(scope string) error {
+	return configs, parallel.Each(scopes, func(scope string) error {
 		var c schemas.Config
 		err := r.Get(ctx, fmt.Sprintf("%s?defaultToGlobal=%t", scoped("/config", scope), scope == ""), &c)
-		if err != nil && !unsupported(err) {
+		if err != nil && !registryclient.Unsupported(err) {
 			return err
 		}
 		if _, name := schemas.Split(scope); name == "" {

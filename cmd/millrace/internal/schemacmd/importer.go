@@ -13,6 +13,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/cmd/millrace/internal/registryclient"
+	"millrace/internal/system/parallel"
 )
 
 // importer carries out a plan. A dry run is its first step, so both give the same result.
@@ -33,7 +34,7 @@ type importer struct {
 func configName(scope string) string { return "the config of " + cmp.Or(scope, "the registry") }
 
 func (m *importer) run(ctx context.Context, s *cli.Session, before modes) error {
-	if err := m.predict(ctx); unsupported(err) {
+	if err := m.predict(ctx); registryclient.Unsupported(err) {
 		s.Note("the registry at %s has no dry run, so its refusals are not known in advance", m.target.URL)
 	} else if err != nil {
 		return err
@@ -43,7 +44,7 @@ func (m *importer) run(ctx context.Context, s *cli.Session, before modes) error 
 		progress.SetGoal(int64(len(slices.Concat(m.plan.add...))), 0)
 		defer s.ShowProgress(progress)()
 		// The ids come first, so that they are not given out after an interrupted import.
-		if err := m.reserveIDs(ctx); unsupported(err) {
+		if err := m.reserveIDs(ctx); registryclient.Unsupported(err) {
 			s.Note("the registry at %s cannot reserve ids, so new schemas may get those that are not imported", m.target.URL)
 		} else if err != nil {
 			return err
@@ -120,11 +121,11 @@ func (m *importer) predict(ctx context.Context) error {
 			return m.target.Do(ctx, http.MethodPost, path, body, nil)
 		})
 	}
-	err := each(slices.Concat(m.plan.add...), func(v registryclient.Schema) error { return dryRun(keyOf(v).String(), "version", v.Subject, v) })
+	err := parallel.Each(slices.Concat(m.plan.add...), func(v registryclient.Schema) error { return dryRun(keyOf(v).String(), "version", v.Subject, v) })
 	if err != nil {
 		return err
 	}
-	return each(slices.Collect(maps.Keys(m.plan.configs)), func(scope string) error {
+	return parallel.Each(slices.Collect(maps.Keys(m.plan.configs)), func(scope string) error {
 		return dryRun(configName(scope), "config", scope, m.plan.configs[scope])
 	})
 }
@@ -167,7 +168,7 @@ func (m *importer) apply(ctx context.Context) error {
 		}
 	}
 	for _, versions := range m.plan.add {
-		err := each(versions, func(v registryclient.Schema) error {
+		err := parallel.Each(versions, func(v registryclient.Schema) error {
 			defer m.done.Add(1)
 			return m.attempt(keyOf(v).String(), func() error { return m.add(ctx, v) })
 		})
@@ -176,7 +177,7 @@ func (m *importer) apply(ctx context.Context) error {
 		}
 	}
 	// Configs come last, since aliases would change what a registration stores.
-	return each(slices.Collect(maps.Keys(m.plan.configs)), func(scope string) error {
+	return parallel.Each(slices.Collect(maps.Keys(m.plan.configs)), func(scope string) error {
 		return m.attempt(configName(scope), func() error { return putConfig(ctx, m.target, scope, m.plan.configs[scope]) })
 	})
 }

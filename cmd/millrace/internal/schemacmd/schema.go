@@ -115,7 +115,7 @@ func listCommand(s *cli.Session) *cobra.Command {
 			return withRegistry(c, s, func(ctx context.Context, r *registryclient.Client) (err error) {
 				var found []registryclient.Schema
 				if len(args) == 1 {
-					found, err = readSubject(ctx, r, args[0], deleted)
+					found, err = r.SubjectVersions(ctx, args[0], deleted)
 				} else {
 					found, err = readLatest(ctx, r, deleted)
 				}

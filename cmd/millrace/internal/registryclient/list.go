@@ -1,0 +1,137 @@
+package registryclient
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"millrace/internal/system/parallel"
+	"millrace/node/schemas"
+)
+
+// Unsupported reports whether a registry lacks a path, or what the path names.
+func Unsupported(err error) bool {
+	return slices.Contains([]int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented}, Status(err))
+}
+
+// pageSize is the most that Confluent's registry returns by default.
+const pageSize = 1000
+
+// readPages reads a list in every context. Registries cap a page, or ignore the paging, so it ends when a page has nothing new.
+func readPages[T any, K comparable](ctx context.Context, c *Client, path string, key func(T) K) (map[K]T, error) {
+	var contexts []string
+	if err := c.Get(ctx, "/contexts", &contexts); err != nil && !Unsupported(err) {
+		return nil, err
+	}
+	paths := []string{path}
+	for _, name := range contexts {
+		if name != schemas.DefaultContext {
+			paths = append(paths, path+"&subjectPrefix="+url.QueryEscape(schemas.Qualify(name, "")))
+		}
+	}
+	all := map[K]T{}
+	for _, path := range paths {
+		listed := map[K]T{}
+		var page []T
+		for before := -1; before < len(listed); {
+			before = len(listed)
+			offset := max(before-len(page)/10, 0) // pages overlap, since a deletion moves the later items forward
+			page = nil
+			if err := c.Get(ctx, fmt.Sprintf("%s&offset=%d&limit=%d", path, offset, pageSize), &page); err != nil {
+				return nil, err
+			}
+			for _, item := range page {
+				listed[key(item)] = item
+			}
+		}
+		maps.Copy(all, listed)
+	}
+	return all, nil
+}
+
+// CompareVersions orders versions by subject and number.
+func CompareVersions(a, b Schema) int {
+	return cmp.Or(cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Version, b.Version))
+}
+
+// AllVersions reads the versions of all subjects in the order of CompareVersions, including the soft-deleted ones if
+// deleted is set. It asks for each subject only if the list of schemas lacks it.
+func (c *Client) AllVersions(ctx context.Context, deleted bool) ([]Schema, error) {
+	all, err := c.listVersions(ctx, deleted)
+	if err != nil && !Unsupported(err) {
+		return nil, err
+	}
+	itself := func(subject string) string { return subject }
+	missing, err := readPages(ctx, c, fmt.Sprintf("/subjects?deleted=%t", deleted), itself)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range all {
+		delete(missing, v.Subject)
+	}
+	others, err := parallel.Map(slices.Sorted(maps.Keys(missing)), func(subject string) ([]Schema, error) {
+		return c.SubjectVersions(ctx, subject, deleted)
+	})
+	if err != nil {
+		return nil, err
+	}
+	all = append(all, slices.Concat(others...)...)
+	slices.SortFunc(all, CompareVersions)
+	return all, nil
+}
+
+// listVersions reads the list of schemas, which not every registry has.
+func (c *Client) listVersions(ctx context.Context, deleted bool) (all []Schema, _ error) {
+	type key struct {
+		subject string
+		version int32
+	}
+	keyOf := func(v Schema) key { return key{v.Subject, v.Version} }
+	listed, err := readPages(ctx, c, fmt.Sprintf("/schemas?deleted=%t", deleted), keyOf)
+	live := listed
+	if err == nil && deleted { // not every registry marks the deleted versions
+		live, err = readPages(ctx, c, "/schemas?deleted=false", keyOf)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for k, v := range listed {
+		if _, isLive := live[k]; deleted {
+			v.Deleted = !isLive
+		}
+		all = append(all, v)
+	}
+	return all, nil
+}
+
+// Numbers returns the numbers of a subject's versions, in ascending order.
+func (c *Client) Numbers(ctx context.Context, subject string, deleted bool) (numbers []int32, err error) {
+	err = c.Get(ctx, fmt.Sprintf("/subjects/%s/versions?deleted=%t", Segment(subject), deleted), &numbers)
+	slices.Sort(numbers)
+	return numbers, err
+}
+
+// SubjectVersions returns the versions of a subject, in ascending order.
+func (c *Client) SubjectVersions(ctx context.Context, subject string, deleted bool) (versions []Schema, _ error) {
+	live, err := c.Numbers(ctx, subject, false)
+	numbers := live
+	if deleted && (err == nil || NotFound(err)) {
+		numbers, err = c.Numbers(ctx, subject, true)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range numbers {
+		v, err := c.Version(ctx, subject, n)
+		if err != nil {
+			return nil, err
+		}
+		v.Deleted = !slices.Contains(live, n)
+		versions = append(versions, v)
+	}
+	return versions, nil
+}
