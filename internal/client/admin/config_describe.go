@@ -97,23 +97,30 @@ func describeConfigs(ctx context.Context, to kmsg.Requestor, r ConfigResource, n
 	if err != nil {
 		return nil, fmt.Errorf("describing the configs of %v: %w", r, err)
 	}
-	configs := []Config{}
-	for i := range a.Resources {
-		if err := r.responseError(a.Resources[i].ErrorCode, a.Resources[i].ErrorMessage); err != nil {
-			return nil, err
+	if len(a.Resources) != 1 {
+		return nil, fmt.Errorf("the broker described %d resources instead of %v", len(a.Resources), r)
+	}
+	return r.describedConfigs(&a.Resources[0])
+}
+
+// describedConfigs returns the configs in the resource's part of a response, by name.
+func (r ConfigResource) describedConfigs(a *kmsg.DescribeConfigsResponseResource) ([]Config, error) {
+	if err := r.responseError(a.ErrorCode, a.ErrorMessage); err != nil {
+		return nil, err
+	}
+	configs := make([]Config, 0, len(a.Configs))
+	for _, c := range a.Configs {
+		d := Config{
+			Name: c.Name, Value: c.Value, Source: c.Source.String(), Type: c.ConfigType.String(),
+			ReadOnly: c.ReadOnly, Sensitive: c.IsSensitive,
 		}
-		for _, c := range a.Resources[i].Configs {
-			d := Config{
-				Name: c.Name, Value: c.Value, Source: c.Source.String(), Type: c.ConfigType.String(), ReadOnly: c.ReadOnly, Sensitive: c.IsSensitive,
-			}
-			if c.Documentation != nil {
-				d.Documentation = *c.Documentation
-			}
-			for _, synonym := range c.ConfigSynonyms {
-				d.Synonyms = append(d.Synonyms, configSynonym{synonym.Name, synonym.Value, synonym.Source.String()})
-			}
-			configs = append(configs, d)
+		if c.Documentation != nil {
+			d.Documentation = *c.Documentation
 		}
+		for _, synonym := range c.ConfigSynonyms {
+			d.Synonyms = append(d.Synonyms, configSynonym{synonym.Name, synonym.Value, synonym.Source.String()})
+		}
+		configs = append(configs, d)
 	}
 	slices.SortFunc(configs, func(a, b Config) int { return strings.Compare(a.Name, b.Name) })
 	return configs, nil

@@ -5,11 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"millrace/node/config"
 )
 
 // ListConfigs returns all resources of the given kinds that have dynamic overrides.
@@ -21,24 +20,73 @@ func (k Client) ListConfigs(ctx context.Context, kinds []ConfigKind) ([]Resource
 			return nil, fmt.Errorf("listing config resources: %w", err)
 		}
 		slices.Sort(names)
-		for _, name := range names {
-			r := ConfigResource{kind, name}
-			configs, err := k.DescribeConfigs(ctx, r, nil)
+		for batch := range slices.Chunk(names, configBatch) {
+			found, err := k.listOverrides(ctx, kind, batch)
 			if errors.Is(err, errNoGroupConfigs) {
 				break
 			}
 			if err != nil {
 				return nil, err
 			}
-			configs = slices.DeleteFunc(configs, func(d Config) bool {
-				return !r.isOverride(d.Source) || d.Source == config.StaticSource.String()
-			})
-			if len(configs) > 0 {
-				list = append(list, ResourceConfigs{kind.Name, name, configs})
-			}
+			list = append(list, found...)
 		}
 	}
 	return list, nil
+}
+
+// configBatch is the number of resources in one request.
+const configBatch = 500
+
+// listOverrides returns the named resources that have dynamic overrides. Synonyms and documentation multiply the size of
+// a response, so a second request asks for them, and only for the overrides.
+func (k Client) listOverrides(ctx context.Context, kind ConfigKind, names []string) ([]ResourceConfigs, error) {
+	q := kmsg.NewPtrDescribeConfigsRequest()
+	for _, name := range names {
+		r := kmsg.DescribeConfigsRequestResource{ResourceType: kind.resourceType, ResourceName: name}
+		q.Resources = append(q.Resources, r)
+	}
+	found, err := k.describeOverrides(ctx, kind, q)
+	if err != nil || len(found) == 0 {
+		return nil, err
+	}
+	q = kmsg.NewPtrDescribeConfigsRequest()
+	q.IncludeSynonyms, q.IncludeDocumentation = true, true
+	for _, resource := range found {
+		r := kmsg.DescribeConfigsRequestResource{ResourceType: kind.resourceType, ResourceName: resource.Name}
+		for _, c := range resource.Configs {
+			r.ConfigNames = append(r.ConfigNames, c.Name)
+		}
+		q.Resources = append(q.Resources, r)
+	}
+	return k.describeOverrides(ctx, kind, q)
+}
+
+// describeOverrides returns the resources of a request that have dynamic overrides, by name.
+func (k Client) describeOverrides(
+	ctx context.Context, kind ConfigKind, q *kmsg.DescribeConfigsRequest,
+) (found []ResourceConfigs, _ error) {
+	a, err := q.RequestWith(ctx, k.Kafka)
+	if err != nil {
+		return nil, fmt.Errorf("describing the configs of the kind %s: %w", kind.Name, err)
+	}
+	slices.SortFunc(a.Resources, func(x, y kmsg.DescribeConfigsResponseResource) int {
+		return strings.Compare(x.ResourceName, y.ResourceName)
+	})
+	for i := range a.Resources {
+		described := &a.Resources[i]
+		r := ConfigResource{kind, described.ResourceName}
+		described.Configs = slices.DeleteFunc(described.Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
+			return !r.isOverride(c.Source.String()) || c.Source == kmsg.ConfigSourceStaticBrokerConfig
+		})
+		configs, err := r.describedConfigs(described)
+		if err != nil {
+			return nil, err
+		}
+		if len(configs) > 0 {
+			found = append(found, ResourceConfigs{kind.Name, r.Name, configs})
+		}
+	}
+	return found, nil
 }
 
 // configResourceNames returns the resources of a kind that may have configs.

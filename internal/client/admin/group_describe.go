@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/system/parallel"
 )
 
 // Group describes a group of any type with its members, offsets and lag.
@@ -94,16 +95,14 @@ type GroupRebalance struct {
 
 // DescribeGroups describes several groups, and fails if any cannot be described.
 func (k Client) DescribeGroups(ctx context.Context, names []string) ([]Group, error) {
-	groups := []Group{}
-	for _, name := range names {
+	return parallel.Map(names, func(name string) (Group, error) {
 		g, err := k.DescribeVisibleGroup(ctx, name)
 		if err != nil {
-			return nil, err
+			return Group{}, err
 		}
 		k.AddQueueRemovals(ctx, g)
-		groups = append(groups, *g)
-	}
-	return groups, nil
+		return *g, nil
+	})
 }
 
 // DescribeGroup returns a group with its committed offsets and lag.

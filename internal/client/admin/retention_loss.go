@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/base/human"
@@ -116,29 +116,45 @@ func (k Client) configsAfter(
 		}
 		topics = all.Names()
 	}
-	described, err := hedged(ctx, k.Admin.DescribeTopicConfigs, topics...)
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	names := slices.Concat([]string{"cleanup.policy", "retention.ms", "retention.bytes"}, sortedKeys(changed))
+	described, err := hedged(ctx, func(ctx context.Context, topics ...string) (*kmsg.DescribeConfigsResponse, error) {
+		q := kmsg.NewPtrDescribeConfigsRequest()
+		for _, topic := range topics {
+			q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: names,
+			})
+		}
+		return q.RequestWith(ctx, k.Kafka)
+	}, topics...)
 	if err != nil {
 		return nil, err
 	}
 	after := map[string]map[string]string{}
-	for _, r := range described {
-		if r.Err != nil {
-			return nil, r.Err
+	for _, r := range described.Resources {
+		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+			return nil, err
 		}
 		if values, affected := applyChanged(r.Configs, changed, topic == ""); affected {
-			after[r.Name] = values
+			after[r.ResourceName] = values
 		}
 	}
 	return after, nil
 }
 
-func applyChanged(configs []kadm.Config, changed map[string]string, asDefaults bool) (map[string]string, bool) {
+func applyChanged(
+	configs []kmsg.DescribeConfigsResponseResourceConfig, changed map[string]string, asDefaults bool,
+) (map[string]string, bool) {
 	values, affected := map[string]string{}, !asDefaults
 	for _, c := range configs {
-		values[c.Key] = c.MaybeValue()
+		if c.Value != nil {
+			values[c.Name] = *c.Value
+		}
 		overridden := asDefaults && c.Source == kmsg.ConfigSourceDynamicTopicConfig
-		if value, ok := changed[c.Key]; ok && !overridden {
-			values[c.Key], affected = value, true
+		if value, ok := changed[c.Name]; ok && !overridden {
+			values[c.Name], affected = value, true
 		}
 	}
 	return values, affected
