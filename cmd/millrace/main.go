@@ -37,6 +37,7 @@ import (
 	"millrace/cmd/millrace/internal/securecmd"
 	"millrace/cmd/millrace/internal/simcmd"
 	"millrace/cmd/millrace/internal/startcmd"
+	"millrace/cmd/millrace/internal/startheap"
 	"millrace/cmd/millrace/internal/starttime"
 	"millrace/cmd/millrace/internal/tablecmd"
 	"millrace/cmd/millrace/internal/topcmd"
@@ -51,6 +52,7 @@ import (
 const exitNoProgram = 127
 
 func main() {
+	startheap.Release()
 	args, st := os.Args[1:], cli.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}
 	if remedy := kafkaimage.MissingTool(os.Args[0], cli.FirstWord(args)); remedy != "" {
 		fmt.Fprintln(os.Stderr, remedy)
