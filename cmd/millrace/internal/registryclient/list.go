@@ -100,7 +100,8 @@ func (c *Client) listVersions(ctx context.Context, deleted bool) (all []Schema, 
 		return nil, err
 	}
 	for k, v := range listed {
-		if _, isLive := live[k]; deleted {
+		if deleted {
+			_, isLive := live[k]
 			v.Deleted = !isLive
 		}
 		all = append(all, v)
