@@ -54,7 +54,8 @@ type requestsRun struct {
 func runRequests(ctx context.Context, args []string) error {
 	r := requestsRun{rates: map[string]float64{}}
 	flags := flag.NewFlagSet("requests", flag.ExitOnError)
-	names := flags.String("loads", "A,B,java,C,D", "loads; C and D use the limited disk, which Kafka cannot")
+	names := flags.String("loads", "A,B,java,C,D",
+		"loads, also as SHAPE:PRODUCERS:PARTITIONS; C and D use the limited disk, which Kafka cannot")
 	brokers := flags.String("brokers", "millrace,ideal,kafka", "brokers, measured one after another")
 	flags.StringVar(&r.binary, "binary", "build/millrace", "Millrace for the unlimited disk; on the limited one it is linked into this program")
 	flags.IntVar(&r.nodes, "nodes", 1, "brokers and replicas, 1 or 3; the ideal broker is always one")
@@ -72,11 +73,11 @@ func runRequests(ctx context.Context, args []string) error {
 
 	byDisk := map[bool][]requestLoad{}
 	for name := range strings.SplitSeq(*names, ",") {
-		i := slices.IndexFunc(requestLoads, func(l requestLoad) bool { return l.name == name })
-		if i < 0 {
-			return fmt.Errorf("unknown load %q: want A, B, C, D or java", name)
+		l, err := findRequestLoad(name)
+		if err != nil {
+			return err
 		}
-		byDisk[requestLoads[i].limited] = append(byDisk[requestLoads[i].limited], requestLoads[i])
+		byDisk[l.limited] = append(byDisk[l.limited], l)
 	}
 	fmt.Println("| load | broker | MB/s | requests/s | CPU µs a request | CPU s per GB | written per byte and replica | p99 ms | p99 ms at half |")
 	fmt.Println("|---|---|---:|---:|---:|---:|---:|---:|---:|")
@@ -92,6 +93,14 @@ func runRequests(ctx context.Context, args []string) error {
 		}
 	}
 	return nil
+}
+
+// findRequestLoad returns one of requestLoads, or a load with a shape, such as 70KiB:12:12.
+func findRequestLoad(name string) (requestLoad, error) {
+	if i := slices.IndexFunc(requestLoads, func(l requestLoad) bool { return l.name == name }); i >= 0 {
+		return requestLoads[i], nil
+	}
+	return parseShapedLoad(name)
 }
 
 // command returns what starts a broker, and how many of them run.
@@ -166,8 +175,9 @@ func (r *requestsRun) measureLoads(ctx context.Context, s *side, loads []request
 func (r *requestsRun) load(s *side, rl requestLoad) load {
 	l := defaults("requests")
 	s.aim(&l)
-	l.topic, l.topicConfig, l.keep = rl.name, shortRetention, true
+	l.topic, l.topicConfig, l.keep = strings.ReplaceAll(rl.name, ":", "-"), shortRetention, true
 	l.each, l.clients, l.partitions = rl.records, rl.producers, rl.partitions
+	l.batches, l.keyed = rl.batches, rl.keyed
 	l.rate, l.warmUp, l.duration = 0, r.duration/5, r.duration
 	if r.follow && s.name != "ideal" {
 		l.groups = 1
