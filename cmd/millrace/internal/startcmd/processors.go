@@ -57,7 +57,7 @@ type sample struct {
 func (l sample) quiet() bool   { return l.used < quietCPU && l.written < quietWrites }
 func (l sample) delayed() bool { return l.slow*slowOneIn > l.woken }
 
-// processors decides whether one is enough.
+// processors decides how many of them the broker uses.
 type processors struct {
 	cores   int // of the machine or container
 	one     bool
@@ -68,6 +68,7 @@ type processors struct {
 	// written, woken and slow are the means of those fields of the samples.
 	written, woken, slow float64
 	serial               serialLoad
+	spare                spareRule
 }
 
 // smooth replaces the figures that come in bursts by their means.
@@ -104,6 +105,34 @@ func (p *processors) next(l sample) bool {
 	return p.one
 }
 
+// processorChoice is one processor, or one for each core and some spare ones. The zero value is the runtime's default.
+type processorChoice struct {
+	one   bool
+	spare int
+}
+
+// choose takes a sample, and returns the processors until the next.
+func (p *processors) choose(l sample) processorChoice {
+	one := p.next(l)
+	l.written = p.written
+	return processorChoice{one, p.spare.next(l, p.cores)}
+}
+
+func (c processorChoice) count(cores int) int {
+	if c.one {
+		return 1
+	}
+	return cores + c.spare
+}
+
+// apply sets GOMAXPROCS.
+func (c processorChoice) apply() {
+	runtime.SetDefaultGOMAXPROCS() // the machine's or container's current limit, which the runtime follows only by default
+	if c != (processorChoice{}) {
+		runtime.GOMAXPROCS(c.count(runtime.GOMAXPROCS(0)))
+	}
+}
+
 // interval returns the time until the next sample.
 func (p *processors) interval(l sample) time.Duration {
 	idle := p.one && p.alert == 0 && l.used < nearlyIdle
@@ -125,32 +154,27 @@ func adaptProcessors(stop <-chan struct{}) {
 	woken, slow, waited := countWaits(waits)
 	tick := time.NewTicker(sampleInterval)
 	defer tick.Stop()
-	for one := false; ; {
+	for chosen := (processorChoice{}); ; {
 		select {
 		case <-stop:
-			if one {
-				runtime.SetDefaultGOMAXPROCS()
-			}
+			processorChoice{}.apply()
 			return
 		case <-tick.C:
 		}
 		now, usedNow, writtenNow := time.Now(), rusage.CPUTime(), rusage.BytesWritten()
 		wokenNow, slowNow, waitedNow := countWaits(waits)
-		was, seconds := one, now.Sub(began).Seconds()
+		was, seconds := chosen, now.Sub(began).Seconds()
 		l := sample{
 			used: (usedNow - used).Seconds() / seconds, written: float64(writtenNow-written) / seconds,
 			woken: float64(wokenNow - woken), slow: float64(slowNow - slow),
 			wakeups: float64(wokenNow-woken) * sampledOneIn / seconds,
 			queue:   (waitedNow - waited) * sampledOneIn / seconds,
 		}
-		one = p.next(l)
+		chosen = p.choose(l)
 		tick.Reset(p.interval(l))
 		began, used, written, woken, slow, waited = now, usedNow, writtenNow, wokenNow, slowNow, waitedNow
-		switch {
-		case one && !was:
-			runtime.GOMAXPROCS(1)
-		case was && !one:
-			runtime.SetDefaultGOMAXPROCS() // the machine's or container's current limit
+		if chosen != was {
+			chosen.apply()
 		}
 	}
 }
