@@ -37,8 +37,8 @@ func (k Client) ListConfigs(ctx context.Context, kinds []ConfigKind) ([]Resource
 // configBatch is the number of resources in one request.
 const configBatch = 500
 
-// listOverrides returns the named resources that have dynamic overrides. Synonyms and documentation multiply the size of
-// a response, so a second request asks for them, and only for the overrides.
+// listOverrides returns the named resources that have dynamic overrides. Synonyms and documentation multiply the size
+// of a response, so a second request asks for them, and only for the overrides.
 func (k Client) listOverrides(ctx context.Context, kind ConfigKind, names []string) ([]ResourceConfigs, error) {
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	for _, name := range names {

@@ -21,7 +21,8 @@ func Unsupported(err error) bool {
 // pageSize is the most that Confluent's registry returns by default.
 const pageSize = 1000
 
-// readPages reads a list in every context. Registries cap a page, or ignore the paging, so it ends when a page has nothing new.
+// readPages reads a list in every context. Registries cap a page, or ignore the paging, so it ends when a page
+// has nothing new.
 func readPages[T any, K comparable](ctx context.Context, c *Client, path string, key func(T) K) (map[K]T, error) {
 	var contexts []string
 	if err := c.Get(ctx, "/contexts", &contexts); err != nil && !Unsupported(err) {

@@ -121,7 +121,9 @@ func (m *importer) predict(ctx context.Context) error {
 			return m.target.Do(ctx, http.MethodPost, path, body, nil)
 		})
 	}
-	err := parallel.Each(slices.Concat(m.plan.add...), func(v registryclient.Schema) error { return dryRun(keyOf(v).String(), "version", v.Subject, v) })
+	err := parallel.Each(slices.Concat(m.plan.add...), func(v registryclient.Schema) error {
+		return dryRun(keyOf(v).String(), "version", v.Subject, v)
+	})
 	if err != nil {
 		return err
 	}

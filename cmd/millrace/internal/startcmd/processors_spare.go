@@ -1,7 +1,8 @@
 package startcmd
 
-// A disk write or a sync holds its processor until the runtime retakes it, which takes up to twice the timer slack. Under
-// heavy writes, tasks then wait for a processor while cores are idle, so the broker adds some (docs/decisions/0007).
+// A disk write or a sync holds its processor until the runtime retakes it, which takes up to twice the timer slack.
+// Under heavy writes, tasks then wait for a processor while cores are idle, so the broker adds some
+// (docs/decisions/0007).
 
 const (
 	// spareProcessors is the number beyond the cores. Six were no faster.

@@ -1,7 +1,7 @@
 package startheap
 
-// ballast causes a collection while the heap is still empty, and moves the next one beyond what the start allocates. It is
-// never written, so it takes no memory of the machine.
+// ballast causes a collection while the heap is still empty, and moves the next one beyond what the start allocates.
+// It is never written, so it takes no memory of the machine.
 var ballast = make([]byte, ballastBytes())
 
 // ballastBytes is a function, because the compiler would place a slice of constant size outside the heap.
