@@ -53,7 +53,8 @@ func runCommands(ctx context.Context, args []string) (err error) {
 	flags := flag.NewFlagSet("commands", flag.ExitOnError)
 	flags.StringVar(&b.binary, "millrace", "build/millrace", "the binary to measure")
 	flags.IntVar(&b.rounds, "rounds", 3, "runs of each task")
-	sizes := flags.String("topics", "50,5000", "topics of each cluster; it has as many ACLs, and 40% as many groups and schemas")
+	sizes := flags.String("topics", "50,5000",
+		"topics of each cluster; it has as many ACLs, and 40% as many groups and schemas")
 	only := flags.String("only", "", "regular expression for the tasks to run")
 	withKafka := flags.Bool("kafka", false, "also run Kafka's tools, on Apache Kafka of the last size")
 	hold := flags.Bool("hold", false, "keep the last cluster running until the interrupt, for profiles")
@@ -89,7 +90,10 @@ func runCommands(ctx context.Context, args []string) (err error) {
 
 func (b *commandsBench) measureMillrace(ctx context.Context, topics int, hold bool) error {
 	column := strconv.Itoa(topics)
-	line := broker.MillraceClusterLine(b.binary) + " --rack zone-{node} --pprof --override " + strings.Join(authorizing, " --override ")
+	line := broker.MillraceClusterLine(b.binary) + " --rack zone-{node} --pprof"
+	for _, setting := range authorizing {
+		line += " --override " + setting
+	}
 	c, err := broker.ChooseCluster(ctx, line, filepath.Join(b.dir, column), 3, nil)
 	if err != nil {
 		return err

@@ -61,7 +61,8 @@ func (b *commandsBench) populate(ctx context.Context, c *broker.Cluster, topics 
 	}
 	for name, text := range map[string]string{
 		"cluster.yaml": declaration(topics, millrace), "event.avsc": crowdSchema(1), "password": webPassword,
-		"client.properties": "basic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=" + webUser + ":" + webPassword,
+		"client.properties": "basic.auth.credentials.source=USER_INFO\n" +
+			"basic.auth.user.info=" + webUser + ":" + webPassword,
 	} {
 		if err := os.WriteFile(filepath.Join(b.dir, name), []byte(text), 0o600); err != nil {
 			return err

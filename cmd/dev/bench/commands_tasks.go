@@ -73,7 +73,10 @@ var timedCommands = []struct{ line, tool string }{
 	{line: "acl list", tool: aclTool + " --list"},
 	{line: "acl list user-1", tool: aclTool + " --list --principal User:user-1"},
 	{line: "acl explain user-1 consume topic-11 --group group-11"},
-	{line: "acl allow new produce topic-1", tool: aclTool + " --add --allow-principal User:new --producer --topic topic-1"},
+	{
+		line: "acl allow new produce topic-1",
+		tool: aclTool + " --add --allow-principal User:new --producer --topic topic-1",
+	},
 	{
 		line: "acl remove new --all --yes",
 		tool: aclTool + " --remove --force --allow-principal User:new --producer --topic topic-1",

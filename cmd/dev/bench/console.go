@@ -133,7 +133,8 @@ func (b *consoleBench) fill(ctx context.Context, c *broker.Cluster) error {
 	if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil {
 		return err
 	}
-	if err := commitInParallel(ctx, client, b.groups, func(g int) kadm.Offsets { return offsets[g%b.topics] }); err != nil {
+	offsetsOf := func(group int) kadm.Offsets { return offsets[group%b.topics] }
+	if err := commitInParallel(ctx, client, b.groups, offsetsOf); err != nil {
 		return err
 	}
 	return b.fillSearched(ctx, c)

@@ -15,7 +15,8 @@ import (
 
 // Unsupported reports whether a registry lacks a path, or what the path names.
 func Unsupported(err error) bool {
-	return slices.Contains([]int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented}, Status(err))
+	statuses := []int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented}
+	return slices.Contains(statuses, Status(err))
 }
 
 // pageSize is the most that Confluent's registry returns by default.

@@ -127,7 +127,7 @@ func (c processorChoice) count(cores int) int {
 
 // apply sets GOMAXPROCS.
 func (c processorChoice) apply() {
-	runtime.SetDefaultGOMAXPROCS() // the machine's or container's current limit, which the runtime follows only by default
+	runtime.SetDefaultGOMAXPROCS() // the machine's or container's current limit
 	if c != (processorChoice{}) {
 		runtime.GOMAXPROCS(c.count(runtime.GOMAXPROCS(0)))
 	}

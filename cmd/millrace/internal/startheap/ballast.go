@@ -1,5 +1,7 @@
 package startheap
 
+import "runtime"
+
 // ballast causes a collection while the heap is still empty, and moves the next one beyond what the start allocates.
 // It is never written, so it takes no memory of the machine.
 var ballast = make([]byte, ballastBytes())
@@ -10,4 +12,7 @@ var ballast = make([]byte, ballastBytes())
 func ballastBytes() int { return 8 << 20 }
 
 // Release frees the ballast, so that it affects no collection after the next.
-func Release() { ballast = nil }
+func Release() {
+	runtime.KeepAlive(ballast)
+	ballast = nil
+}
