@@ -7,7 +7,7 @@ const (
 	topicTool  = "org.apache.kafka.tools.TopicCommand"
 	groupTool  = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"
 	aclTool    = "org.apache.kafka.tools.AclCommand"
-	configTool = "kafka.admin.ConfigCommand"
+	configTool = "org.apache.kafka.tools.ConfigCommand"
 )
 
 // timedCommands run in this order, and a round leaves the cluster as it found it. The tool is Kafka's for the same task.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+
+	"millrace/internal/system/parallel"
 )
 
 // BundlePart is one query of a debug bundle. Its result is stored as JSON under Name, also if it comes with an error.
@@ -70,12 +72,19 @@ func (k Client) describeAllTopics(ctx context.Context) ([]Topic, error) {
 // describeAllGroups goes on after a group that cannot be described, and returns the first error.
 func (k Client) describeAllGroups(ctx context.Context) ([]*Group, error) {
 	groups, failed := k.ListGroups(ctx, nil, nil)
+	replies, _ := parallel.Map(groups, func(listed GroupSummary) (reply[*Group], error) {
+		if ctx.Err() != nil {
+			return reply[*Group]{err: ctx.Err()}, nil
+		}
+		g, err := k.DescribeGroup(ctx, listed.Group)
+		return reply[*Group]{g, err}, nil
+	})
 	all := []*Group{}
-	for i := 0; i < len(groups) && ctx.Err() == nil; i++ {
-		if g, err := k.DescribeGroup(ctx, groups[i].Group); err == nil {
-			all = append(all, g)
+	for _, r := range replies {
+		if r.err == nil {
+			all = append(all, r.value)
 		} else if failed == nil {
-			failed = err
+			failed = r.err
 		}
 	}
 	return all, failed
