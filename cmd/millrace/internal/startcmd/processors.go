@@ -105,31 +105,26 @@ func (p *processors) next(l sample) bool {
 	return p.one
 }
 
-// processorChoice is one processor, or one for each core and some spare ones. The zero value is the runtime's default.
-type processorChoice struct {
-	one   bool
-	spare int
-}
-
-// choose takes a sample, and returns the processors until the next.
-func (p *processors) choose(l sample) processorChoice {
+// choose takes a sample, and returns the number of processors until the next.
+func (p *processors) choose(l sample) int {
 	one := p.next(l)
 	l.written = p.written
-	return processorChoice{one, p.spare.next(l, p.cores)}
-}
-
-func (c processorChoice) count(cores int) int {
-	if c.one {
+	spare := p.spare.next(l, p.cores)
+	if one {
 		return 1
 	}
-	return cores + c.spare
+	return p.cores + spare
 }
 
-// apply sets GOMAXPROCS.
-func (c processorChoice) apply() {
-	runtime.SetDefaultGOMAXPROCS() // the machine's or container's current limit
-	if c != (processorChoice{}) {
-		runtime.GOMAXPROCS(c.count(runtime.GOMAXPROCS(0)))
+// apply sets GOMAXPROCS to a result of choose. Above one, it counts from the machine's or container's current limit.
+func (p *processors) apply(count int) {
+	if count == 1 {
+		runtime.GOMAXPROCS(1)
+		return
+	}
+	runtime.SetDefaultGOMAXPROCS()
+	if spare := count - p.cores; spare > 0 {
+		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + spare)
 	}
 }
 
@@ -154,10 +149,10 @@ func adaptProcessors(stop <-chan struct{}) {
 	woken, slow, waited := countWaits(waits)
 	tick := time.NewTicker(sampleInterval)
 	defer tick.Stop()
-	for chosen := (processorChoice{}); ; {
+	for chosen := all; ; {
 		select {
 		case <-stop:
-			processorChoice{}.apply()
+			p.apply(all)
 			return
 		case <-tick.C:
 		}
@@ -174,7 +169,7 @@ func adaptProcessors(stop <-chan struct{}) {
 		tick.Reset(p.interval(l))
 		began, used, written, woken, slow, waited = now, usedNow, writtenNow, wokenNow, slowNow, waitedNow
 		if chosen != was {
-			chosen.apply()
+			p.apply(chosen)
 		}
 	}
 }

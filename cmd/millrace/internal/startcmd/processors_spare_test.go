@@ -21,7 +21,7 @@ func TestOnlyHeavyWritesBesideIdleCoresGetSpareProcessors(t *testing.T) {
 	} {
 		got := 0
 		for range phase.samples {
-			got = p.choose(phase.load).count(p.cores)
+			got = p.choose(phase.load)
 		}
 		if got != phase.want {
 			t.Errorf("%s: got %d processors, want %d", phase.name, got, phase.want)
