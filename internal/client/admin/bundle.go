@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -72,7 +73,7 @@ func (k Client) describeAllTopics(ctx context.Context) ([]Topic, error) {
 // describeAllGroups goes on after a group that cannot be described, and returns the first error.
 func (k Client) describeAllGroups(ctx context.Context) ([]*Group, error) {
 	groups, failed := k.ListGroups(ctx, nil, nil)
-	replies, _ := parallel.Map(groups, func(listed GroupSummary) (reply[*Group], error) {
+	replies, err := parallel.Map(groups, func(listed GroupSummary) (reply[*Group], error) {
 		if ctx.Err() != nil {
 			return reply[*Group]{err: ctx.Err()}, nil
 		}
@@ -87,7 +88,7 @@ func (k Client) describeAllGroups(ctx context.Context) ([]*Group, error) {
 			failed = r.err
 		}
 	}
-	return all, failed
+	return all, cmp.Or(failed, err)
 }
 
 var (
