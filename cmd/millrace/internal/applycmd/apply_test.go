@@ -37,12 +37,13 @@ quotas:
   - {user: bob, clientId: {default: true}, producer_byte_rate: 10MB, request_percentage: 12.5}
   - {ip: 10.0.0.1, connection_creation_rate: 5}`
 
-// checkLifecycle needs an empty cluster with an authorizer, and leaves it empty.
-func checkLifecycle(c target) {
+// checkLifecycle needs an empty cluster with an authorizer, and leaves it empty. verdict is what --json says after
+// the first run, which depends on whether the cluster can compare passwords.
+func checkLifecycle(c target, verdict ...string) {
 	c.write("password", "first-secret\n")
 	c.apply("all", everything, "--dry-run").want(cli.ExitDrift, "+ topic orders: 3 partitions", "+ acl: Group:eng may READ", "!first-secret")
 	c.run("topic list").want(ok, "!orders", "!"+apply.LedgerTopic)
-	c.apply("all", everything, "--json").want(ok, `"matches":true`, `"sent":true`, `!"sent":false`, "!first-secret")
+	c.apply("all", everything, "--json").want(ok, verdict...).want(ok, `"sent":true`, `!"sent":false`, "!first-secret")
 	written := c.run("topic describe " + apply.LedgerTopic).want(ok).out
 	c.apply("all", everything).want(ok, same, "!never pruned")
 	c.apply("all", everything, "--dry-run", "--prune").want(ok, same)
@@ -65,7 +66,7 @@ func checkLifecycle(c target) {
 func TestLifecycle(t *testing.T) {
 	t.Parallel()
 	c, _ := guarded(t)
-	checkLifecycle(c)
+	checkLifecycle(c, `"matches":true`)
 }
 
 func TestImpossibleChangesChangeNothing(t *testing.T) {

@@ -47,7 +47,7 @@ func startKafka(t *testing.T) (admin target, sasl string) {
 
 func TestKafka(t *testing.T) {
 	from, sasl := startKafka(t)
-	checkLifecycle(from)
+	checkLifecycle(from, `"matches":false`, `"unverified":[{"kind":"user","name":"bob"}]`)
 	checkDataLoss(from)
 	checkSecretConfigs(from)
 	from.apply("all", everything).want(ok)
