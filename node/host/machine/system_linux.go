@@ -14,5 +14,6 @@ var system = struct {
 	fstatfs   func(fd int, s *unix.Statfs_t) error
 	sendfile  func(out, in int, off *int64, count int) (int, error)
 	statx     func(fd int, path string, flags, mask int, s *unix.Statx_t) error
+	uname     func(u *unix.Utsname) error
 	writeAt   func(f *os.File, b []byte, off int64) (int, error)
-}{unix.Fallocate, unix.Fdatasync, unix.Syncfs, unix.Fstatfs, unix.Sendfile, unix.Statx, (*os.File).WriteAt}
+}{unix.Fallocate, unix.Fdatasync, unix.Syncfs, unix.Fstatfs, unix.Sendfile, unix.Statx, unix.Uname, (*os.File).WriteAt}

@@ -10,7 +10,7 @@ import (
 	"millrace/node/host"
 )
 
-// pretendType gives a type to the volumes that are found from now on, until the test ends.
+// pretendType gives a type to the volumes that are found from now on, under a recent kernel, until the test ends.
 func pretendType(t *testing.T, magic int64) {
 	was := system
 	t.Cleanup(func() { system = was })
@@ -18,6 +18,47 @@ func pretendType(t *testing.T, magic int64) {
 		err := was.fstatfs(fd, s)
 		s.Type = magic
 		return err
+	}
+	pretendKernel("6.1.0")
+}
+
+// pretendKernel needs a pretendType before it, which restores the system calls.
+func pretendKernel(release string) {
+	system.uname = func(u *unix.Utsname) error {
+		copy(u.Release[:], release)
+		return nil
+	}
+}
+
+func TestOldKernelsSyncEachFile(t *testing.T) {
+	const fileAndDirectory = 2
+	for release, want := range map[string]int64{
+		"4.18.0-553.el8_10.x86_64": fileAndDirectory,
+		"5.8.0":                    fileAndDirectory,
+		"5.16.20":                  fileAndDirectory,
+		"unknown":                  fileAndDirectory,
+		"5.17.0-rc3":               0,
+		"6.1.0-18-amd64":           0,
+	} {
+		t.Run(release, func(t *testing.T) {
+			pretendType(t, unix.EXT4_SUPER_MAGIC)
+			pretendKernel(release)
+			d, err := openDisk(t.TempDir())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer d.close()
+			if err := d.SyncAll(); err != nil {
+				t.Fatal(err)
+			}
+			wantWriteBacks(t, d, "a new file", want, func() error {
+				f, err := d.Create("a", 0, host.Mode{})
+				if err != nil {
+					return err
+				}
+				return f.Close()
+			})
+		})
 	}
 }
 

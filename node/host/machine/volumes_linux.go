@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"fmt"
 	"math"
 	"os"
 	"runtime"
@@ -26,13 +27,25 @@ func traitsOf(dir *os.File) traits {
 	}
 	switch uint32(s.Type) {
 	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC:
-		return traits{overwrites: true, syncfs: true, dsync: true}
+		return traits{overwrites: true, syncfs: syncfsReportsErrors(), dsync: true}
 	case unix.BTRFS_SUPER_MAGIC, unix.TMPFS_MAGIC:
-		return traits{syncfs: true, dsync: true}
+		return traits{syncfs: syncfsReportsErrors(), dsync: true}
 	case unix.FUSE_SUPER_MAGIC, unix.V9FS_MAGIC: // O_DSYNC may reach their server only as a flag that it can ignore
 		return traits{}
 	}
 	return traits{dsync: true}
+}
+
+// syncfsReportsErrors reports whether the kernel is Linux 5.17 or later. Before, syncfs can succeed after a failure of
+// the journal, and before 5.8 after any failed writeback, so a checkpoint would let the WAL drop the only copy.
+func syncfsReportsErrors() bool {
+	var u unix.Utsname
+	if err := system.uname(&u); err != nil {
+		return false
+	}
+	var major, minor int
+	_, err := fmt.Sscanf(unix.ByteSliceToString(u.Release[:]), "%d.%d", &major, &minor)
+	return err == nil && (major > 5 || major == 5 && minor >= 17)
 }
 
 // coveredBySyncfs reports whether syncFileSystems includes a path.
