@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/base/human"
@@ -29,8 +30,10 @@ type NewerValues struct {
 	topic string
 	// connect returns a client, which NewerValues closes.
 	connect func(context.Context) (admin.Client, error)
-	limit   int
-	seed    maphash.Seed
+	// configsErr is why it is unknown whether the topic keeps only the latest record of a key.
+	configsErr error
+	limit      int
+	seed       maphash.Seed
 	// partitions and latest are read when the first record needs them.
 	partitions int
 	latest     map[digest]latestValue
@@ -51,14 +54,20 @@ type latestValue struct {
 	replaced bool
 }
 
-// NewNewerValues returns nil unless the topic is known to be compacted or to have an upsert table.
+// NewNewerValues returns nil if the topic is neither compacted nor has an upsert table, does not exist, or has configs
+// that the user may not read. After any other failure to read them, Add refuses the first copy of a record with a key.
 func NewNewerValues(topic kadm.ResourceConfig, connect func(context.Context) (admin.Client, error)) *NewerValues {
 	var d destination
 	d.setConfigs(topic.Configs)
-	if !d.compacted && !d.upserts {
+	if errors.Is(topic.Err, kerr.UnknownTopicOrPartition) || errors.Is(topic.Err, kerr.TopicAuthorizationFailed) {
 		return nil
 	}
-	return &NewerValues{topic: topic.Name, connect: connect, limit: maxLatestValues, seed: maphash.MakeSeed()}
+	if topic.Err == nil && !d.compacted && !d.upserts {
+		return nil
+	}
+	return &NewerValues{
+		topic: topic.Name, connect: connect, configsErr: topic.Err, limit: maxLatestValues, seed: maphash.MakeSeed(),
+	}
 }
 
 // Add takes the input's next record, whose partition is -1 if its key's hash decides. written is its timestamp at the
@@ -66,6 +75,9 @@ func NewNewerValues(topic kadm.ResourceConfig, connect func(context.Context) (ad
 func (n *NewerValues) Add(ctx context.Context, r *kgo.Record, written time.Time) error {
 	if r.Key == nil || (written.IsZero() && n.latest == nil) {
 		return nil
+	}
+	if n.configsErr != nil {
+		return fmt.Errorf("the configs of topic %s cannot be read to see whether it is compacted: %w", n.topic, n.configsErr)
 	}
 	if n.latest == nil {
 		if err := n.read(ctx); err != nil {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -39,7 +40,7 @@ func (o *produceOptions) decode(what string, b []byte) ([]byte, error) {
 // DefaultBatch is the batch size limit if the topic's is unknown, as when it does not exist yet.
 const DefaultBatch = 1000000
 
-// describeTopic returns the topic's configs, or none if they cannot be read: producing needs no permission for that.
+// describeTopic returns the topic's configs, or in Err why they cannot be read: producing does not need them.
 func describeTopic(ctx context.Context, s *cli.Session, topic string) (kadm.ResourceConfig, error) {
 	c, err := s.Connect(ctx)
 	if err != nil {
@@ -50,7 +51,7 @@ func describeTopic(ctx context.Context, s *cli.Session, topic string) (kadm.Reso
 	defer cancel()
 	configs, err := kadm.NewClient(c).DescribeTopicConfigs(ctx, topic)
 	if err != nil || len(configs) == 0 {
-		return kadm.ResourceConfig{}, nil
+		return kadm.ResourceConfig{Name: topic, Err: cmp.Or(err, errors.New("the response lacks the topic"))}, nil
 	}
 	return configs[0], nil
 }
