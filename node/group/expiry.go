@@ -6,6 +6,12 @@ type Restores interface {
 	RestoredMillis() int64
 }
 
+// Replays is an optional interface of a Cluster.
+type Replays interface {
+	// IsReplayPosition reports whether a group's offsets in a topic say which dead letters of a queue were replayed.
+	IsReplayPosition(groupID, topic string) bool
+}
+
 // expire removes offsets that nobody has committed or used for the retention time, and groups that have nothing left.
 // Groups with an open append are left for the next time: what it stores is younger than what would be removed.
 func (d *deletions) expire() {
@@ -107,8 +113,12 @@ func (d *deletions) expired(g *classic, key offsetKey, v committed) bool {
 }
 
 // retentionOver reports whether the retention time has passed since a time. An offset in a mirrored topic is kept, because its
-// group may be running at the source. Its time begins at the failover.
+// group may be running at the source. Its time begins at the failover. The position of a queue's replays is kept too,
+// because without it the next replay would run finished jobs again.
 func (d *deletions) retentionOver(key offsetKey, v committed, since int64) bool {
+	if cluster, ok := d.topics.cluster.(Replays); ok && cluster.IsReplayPosition(key.group, key.topic) {
+		return false
+	}
 	number, ownedSince := d.topics.mirrored(v.topicID)
 	return number == 0 && d.confirmedDue(d.ageMillis(key, max(since, ownedSince)))
 }

@@ -4,8 +4,10 @@ import (
 	"strconv"
 	"strings"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
+	"millrace/node/config"
 	"millrace/node/group"
 	"millrace/node/internal/core"
 )
@@ -41,6 +43,15 @@ func (c *groupCluster) Mirrored(topic [16]byte) (number uint64, since int64) {
 func (c *groupCluster) RestoredMillis() (millis int64) {
 	c.image.Document(core.RestoreTimeDocument, &millis)
 	return millis
+}
+
+func (c *groupCluster) IsReplayPosition(groupID, topic string) bool {
+	queue, named := adminapi.ReplayedGroup(groupID)
+	if !named {
+		return false
+	}
+	letters, _ := c.image.Configs(catalog.ResourceGroup, queue).Get(config.DeadLetterTopic)
+	return letters == topic
 }
 
 func (c *groupCluster) TopicNames(prefix string, f func(string) bool) {
