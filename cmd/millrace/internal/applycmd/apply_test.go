@@ -54,7 +54,8 @@ func checkLifecycle(c target, verdict ...string) {
 		time.Sleep(10 * time.Millisecond)
 	}
 	c.write("password", "second-secret\n")
-	c.apply("all", everything).want(ok, "ratio: 0.9 -> 0.50", "~ user bob: (secret) -> (secret)", "applied 2 changes", "!-secret")
+	c.apply("all", everything).want(ok, "ratio: 0.9 -> 0.50", "~ user bob: (secret) -> (secret)", "applied 2 changes").
+		want(ok, "!first-secret", "!second-secret")
 
 	c.apply("all", "").want(ok, same, "topic orders is no longer declared", "user bob is no longer declared")
 	c.apply("all", "", "--prune", "--yes").want(refused, "DATA LOSS", "broker:default,no,orders")
