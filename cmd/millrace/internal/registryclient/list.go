@@ -3,6 +3,7 @@ package registryclient
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -22,8 +23,15 @@ func Unsupported(err error) bool {
 // pageSize is the most that Confluent's registry returns by default.
 const pageSize = 1000
 
-// readPages reads a list in every context. Registries cap a page, or ignore the paging, so it ends when a page
-// has nothing new.
+// maxOverlap is the most items that a page repeats.
+const maxOverlap = pageSize / 10
+
+// listAttempts is how often a list is begun before readPages gives up.
+const listAttempts = 5
+
+var errListChanged = errors.New("the registry's list changed too fast to be read; try again")
+
+// readPages reads a list in every context.
 func readPages[T any, K comparable](ctx context.Context, c *Client, path string, key func(T) K) (map[K]T, error) {
 	var contexts []string
 	if err := c.Get(ctx, "/contexts", &contexts); err != nil && !Unsupported(err) {
@@ -37,22 +45,46 @@ func readPages[T any, K comparable](ctx context.Context, c *Client, path string,
 	}
 	all := map[K]T{}
 	for _, path := range paths {
-		listed := map[K]T{}
-		var page []T
-		for before := -1; before < len(listed); {
-			before = len(listed)
-			offset := max(before-len(page)/10, 0) // pages overlap, since a deletion moves the later items forward
-			page = nil
-			if err := c.Get(ctx, fmt.Sprintf("%s&offset=%d&limit=%d", path, offset, pageSize), &page); err != nil {
-				return nil, err
-			}
-			for _, item := range page {
-				listed[key(item)] = item
-			}
+		listed, err := readList(ctx, c, path, key)
+		for attempt := 1; attempt < listAttempts && errors.Is(err, errListChanged); attempt++ {
+			listed, err = readList(ctx, c, path, key)
+		}
+		if err != nil {
+			return nil, err
 		}
 		maps.Copy(all, listed)
 	}
 	return all, nil
+}
+
+// readList reads the pages of one list. A deletion moves the later items forward, so pages overlap, and one that
+// shares no item with the earlier ones may follow a gap: errListChanged. Registries cap a page, or ignore the paging,
+// so the list ends when two pages end with the same item.
+func readList[T any, K comparable](ctx context.Context, c *Client, path string, key func(T) K) (map[K]T, error) {
+	listed := map[K]T{}
+	isListed := func(item T) bool {
+		_, ok := listed[key(item)]
+		return ok
+	}
+	var last K
+	for offset, overlap := 0, 0; ; {
+		var page []T
+		if err := c.Get(ctx, fmt.Sprintf("%s&offset=%d&limit=%d", path, offset, pageSize), &page); err != nil {
+			return nil, err
+		}
+		if overlap > 0 && !slices.ContainsFunc(page, isListed) {
+			return nil, errListChanged
+		}
+		for _, item := range page {
+			listed[key(item)] = item
+		}
+		if len(page) == 0 || (offset > 0 && key(page[len(page)-1]) == last) {
+			return listed, nil
+		}
+		last = key(page[len(page)-1])
+		overlap = min(len(page)/2, maxOverlap)
+		offset += len(page) - overlap
+	}
 }
 
 // CompareVersions orders versions by subject and number.

@@ -2,6 +2,7 @@ package registryclient
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -9,28 +10,68 @@ import (
 	"testing"
 )
 
-func TestADeletionBetweenPagesHidesNoOtherVersion(t *testing.T) {
-	const total = 2*pageSize + 500
-	var versions []Schema
-	for n := range int32(total) {
-		versions = append(versions, Schema{Subject: "orders-value", Version: n + 1})
-	}
-	want := slices.Clone(versions)
+// changingRegistry serves versions in pages of at most limit, and lets change replace them after each page.
+func changingRegistry(t *testing.T, versions []Schema, limit int, change func(page int, all []Schema) []Schema) *Client {
 	registry := http.NewServeMux()
 	registry.HandleFunc("/subjects", func(w http.ResponseWriter, _ *http.Request) {
 		json.NewEncoder(w).Encode([]string{"orders-value"})
 	})
+	pages := 0
 	registry.HandleFunc("/schemas", func(w http.ResponseWriter, r *http.Request) {
 		offset, _ := strconv.Atoi(r.FormValue("offset"))
 		rest := versions[min(offset, len(versions)):]
-		json.NewEncoder(w).Encode(rest[:min(pageSize, len(rest))])
-		versions = versions[3:] // deletes versions that were on the first page
+		json.NewEncoder(w).Encode(rest[:min(limit, len(rest))])
+		pages++
+		versions = change(pages, versions)
 	})
 	server := httptest.NewServer(registry)
-	defer server.Close()
-	client := &Client{URL: server.URL}
-	got, err := client.AllVersions(t.Context(), false)
-	if err != nil || !slices.EqualFunc(got, want, func(a, b Schema) bool { return CompareVersions(a, b) == 0 }) {
-		t.Errorf("got %d versions and the error %v, want all %d in order", len(got), err, total)
+	t.Cleanup(server.Close)
+	return &Client{URL: server.URL}
+}
+
+func numbered(from, to int32) (versions []Schema) {
+	for n := from; n < to; n++ {
+		versions = append(versions, Schema{Subject: "orders-value", Version: n})
+	}
+	return versions
+}
+
+func TestAChangeBetweenPagesHidesNoOtherVersion(t *testing.T) {
+	const firstKept, end = 3000, 5500
+	deleteAfterFirstPage := func(n int) func(int, []Schema) []Schema {
+		return func(page int, all []Schema) []Schema {
+			if page == 1 {
+				return all[n:]
+			}
+			return all
+		}
+	}
+	for name, c := range map[string]struct {
+		limit  int
+		change func(page int, all []Schema) []Schema
+	}{
+		"small deletions that add up":   {pageSize, func(_ int, all []Schema) []Schema { return all[40:] }},
+		"a deletion beyond the overlap": {pageSize, deleteAfterFirstPage(maxOverlap + 50)},
+		"a deletion of several pages":   {pageSize, deleteAfterFirstPage(2 * pageSize)},
+		"a deletion under a low cap":    {30, deleteAfterFirstPage(20)},
+		"an insertion of almost a page": {pageSize, func(page int, all []Schema) []Schema {
+			if page == 2 {
+				return append(numbered(1, pageSize), all...)
+			}
+			return all
+		}},
+	} {
+		got, err := changingRegistry(t, numbered(pageSize, end), c.limit, c.change).AllVersions(t.Context(), false)
+		got = slices.DeleteFunc(got, func(v Schema) bool { return v.Version < firstKept })
+		if err != nil || len(got) != end-firstKept {
+			t.Errorf("%s: got %d unchanged versions and the error %v, want %d", name, len(got), err, end-firstKept)
+		}
+	}
+}
+
+func TestAListThatKeepsChangingIsAnError(t *testing.T) {
+	client := changingRegistry(t, numbered(1, 5000), pageSize, func(_ int, all []Schema) []Schema { return all[200:] })
+	if got, err := client.AllVersions(t.Context(), false); !errors.Is(err, errListChanged) {
+		t.Errorf("got %d versions and the error %v, want %v", len(got), err, errListChanged)
 	}
 }
