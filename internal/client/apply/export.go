@@ -65,7 +65,7 @@ type exportedACL struct {
 
 type exportedSubject struct {
 	Compatibility string            `yaml:"compatibility,omitempty" json:"compatibility,omitempty"`
-	Versions      []exportedVersion `yaml:"versions" json:"versions"`
+	Versions      []exportedVersion `yaml:"versions,omitempty" json:"versions,omitempty"`
 }
 
 type exportedVersion struct {
@@ -332,10 +332,15 @@ func (e *Export) AddVersion(subject string, number int32, s Schema) {
 	e.Schemas[subject].Versions = append(e.Schemas[subject].Versions, exportedVersion{number, unchecked, s.Type, s.References, s.Text})
 }
 
-// AddCompatibility adds the levels of the registry and of the subjects that have versions.
+// AddCompatibility adds the levels of the registry, of the subjects that have versions, and of their contexts.
 func (e *Export) AddCompatibility(ctx context.Context, r Registry) (err error) {
 	e.Notes = append(e.Notes, "Schema ids, deleted versions, modes, metadata and rules are not included; `millrace schema import` copies them. "+
-		"Subjects that the caller may not describe are missing.")
+		"Subjects and contexts without versions, and subjects that the caller may not describe, are missing.")
+	for _, name := range slices.Collect(maps.Keys(e.Schemas)) {
+		if context := contextName(name); context != "" {
+			e.Schemas[context] = &exportedSubject{}
+		}
+	}
 	err = parallel.Each(slices.Sorted(maps.Keys(e.Schemas)), func(name string) (err error) {
 		subject := e.Schemas[name]
 		subject.Compatibility, err = r.Compatibility(ctx, name)
@@ -347,6 +352,7 @@ func (e *Export) AddCompatibility(ctx context.Context, r Registry) (err error) {
 	if err != nil {
 		return err
 	}
+	maps.DeleteFunc(e.Schemas, func(name string, s *exportedSubject) bool { return isContext(name) && s.Compatibility == "" })
 	e.Compatibility, err = r.Compatibility(ctx, "")
 	return err
 }

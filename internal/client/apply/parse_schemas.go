@@ -60,6 +60,10 @@ func (r *reader) compatibility(subject string) func(*yaml.Node) {
 }
 
 func (r *reader) subject(p pair) {
+	if isContext(p.name) {
+		r.fields(p.value, "a context", handlers{compatibilityKey: r.compatibility(p.name)})
+		return
+	}
 	it := &item{Kind: kindSchema, Name: p.name}
 	before := len(r.problems)
 	r.fields(p.value, "a subject", handlers{

@@ -96,6 +96,11 @@ func registryError(ctx context.Context, position string, id ID, err error) error
 	return &admin.Error{Kind: admin.Rejected, Message: fmt.Sprintf("%s: %v: %v", position, id, err), Hint: "nothing was changed"}
 }
 
+// contextName returns the name under which a subject's context has its level: "" for the default context.
+func contextName(subject string) string { return schemas.Qualify(schemas.ContextOf(subject), "") }
+
+func isContext(name string) bool { return name != "" && contextName(name) == name }
+
 func (c *Cluster) compareSchemas(ctx context.Context, p *Plan) error {
 	if !p.spec.HasSchemas() {
 		return nil
@@ -137,7 +142,7 @@ func (c *Cluster) compareSchemas(ctx context.Context, p *Plan) error {
 		s, resolved, _ := r.resolve(ctx, v) // number has made the same look-ups
 		if v.unchecked {
 			ch.Note = "registered even if it is incompatible"
-		} else if !resolved || uncheckable[it.Name] || uncheckable[""] {
+		} else if !resolved || uncheckable[it.Name] || uncheckable[contextName(it.Name)] || uncheckable[""] {
 			ch.Note = "not checked yet, because it depends on another change"
 		} else if err := c.checkSchema(ctx, p, v, s); err != nil {
 			return err

@@ -161,6 +161,19 @@ func TestExportOfHistoryAndMergeKey(t *testing.T) {
 	other.run("export --json").want(ok, c.run("export --json").want(ok, "FULL", "DEFAULT", "!NONE").out)
 }
 
+func TestExportHasTheLevelOfAContext(t *testing.T) {
+	t.Parallel()
+	c, other := open(t), open(t)
+	version := func(name string) string { return `{type: AVRO, schema: '"` + name + `"'}` }
+	c.apply("a", fmt.Sprintf("schemas: {':.loose:': {compatibility: NONE}, ':.loose:s': {versions: [%s, %s]}, "+
+		"':.plain:s': {versions: [%[1]s]}}", version("int"), version("string"))).want(ok, "applied 4 changes")
+	exported := c.run("export").want(ok, "NONE").out
+	c.run("apply "+c.write("export.yaml", exported)+" --adopt").want(ok, same, matches)
+	other.run("apply " + other.write("export.yaml", exported)).want(ok)
+	other.run("export --json").want(ok, c.run("export --json").want(ok, `":.loose:"`, `!":.plain:"`).out)
+	c.apply("a", "schemas: {':.loose:': {versions: ["+version("int")+"]}}").want(cli.ExitUsage, "versions")
+}
+
 // checkDataLoss needs a cluster with Kafka's default retention.
 func checkDataLoss(c target) {
 	const long = "topics: {kept: {configs: {retention.ms: 30d}}}"
