@@ -74,6 +74,9 @@ func (k Client) describeOverrides(
 	})
 	for i := range a.Resources {
 		described := &a.Resources[i]
+		if described.ErrorCode == kerr.UnknownTopicOrPartition.Code { // deleted since it was listed
+			continue
+		}
 		r := ConfigResource{kind, described.ResourceName}
 		described.Configs = slices.DeleteFunc(described.Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
 			return !r.isOverride(c.Source.String()) || c.Source == kmsg.ConfigSourceStaticBrokerConfig

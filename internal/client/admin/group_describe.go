@@ -94,15 +94,32 @@ type GroupRebalance struct {
 }
 
 // DescribeGroups describes several groups, and fails if any cannot be described.
-func (k Client) DescribeGroups(ctx context.Context, names []string) ([]Group, error) {
-	return parallel.Map(names, func(name string) (Group, error) {
-		g, err := k.DescribeVisibleGroup(ctx, name)
-		if err != nil {
-			return Group{}, err
+func (k Client) DescribeGroups(ctx context.Context, names []string) ([]*Group, error) {
+	return parallel.Map(names, func(name string) (*Group, error) { return k.describeWithRemovals(ctx, name) })
+}
+
+// DescribeAllGroups is DescribeGroups for the groups that the user can list, without those that are deleted meanwhile.
+func (k Client) DescribeAllGroups(ctx context.Context) ([]*Group, error) {
+	listed, err := k.ListGroups(ctx, nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	groups, err := parallel.Map(listed, func(summary GroupSummary) (*Group, error) {
+		g, err := k.describeWithRemovals(ctx, summary.Group)
+		if errors.Is(err, kerr.GroupIDNotFound) {
+			return nil, nil
 		}
-		k.AddQueueRemovals(ctx, g)
-		return *g, nil
+		return g, err
 	})
+	return slices.DeleteFunc(groups, func(g *Group) bool { return g == nil }), err
+}
+
+func (k Client) describeWithRemovals(ctx context.Context, name string) (*Group, error) {
+	g, err := k.DescribeVisibleGroup(ctx, name)
+	if err == nil {
+		k.AddQueueRemovals(ctx, g)
+	}
+	return g, err
 }
 
 // DescribeGroup returns a group with its committed offsets and lag.

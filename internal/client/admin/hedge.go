@@ -3,6 +3,8 @@ package admin
 import (
 	"context"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 const (
@@ -30,4 +32,9 @@ func hedged[T any](ctx context.Context, read func(context.Context, ...string) (T
 		case <-again:
 		}
 	}
+}
+
+// TopicConfigs returns the configs of topics, also while a broker hangs.
+func (k Client) TopicConfigs(ctx context.Context, topics ...string) (kadm.ResourceConfigs, error) {
+	return hedged(ctx, k.Admin.DescribeTopicConfigs, topics...)
 }

@@ -61,7 +61,7 @@ func (k Client) DescribeTopics(ctx context.Context, names []string) ([]Topic, er
 	defer cancel()
 	starts, startErr := hedged(optionalCtx, k.Admin.ListStartOffsets, found...)
 	ends, endErr := hedged(optionalCtx, k.Admin.ListEndOffsets, found...)
-	configs, err := hedged(ctx, k.Admin.DescribeTopicConfigs, found...)
+	configs, err := k.TopicConfigs(ctx, found...)
 	if err != nil {
 		return nil, fmt.Errorf("describing topic configs: %w", err)
 	}

@@ -74,7 +74,7 @@ func CheckEmptiable(ctx context.Context, k Client, image *catalog.Image, t *Topi
 func (k Client) onlyCompacted(ctx context.Context, topic string) bool {
 	ctx, cancel := optionalContext(ctx)
 	defer cancel()
-	described, _ := hedged(ctx, k.Admin.DescribeTopicConfigs, topic)
+	described, _ := k.TopicConfigs(ctx, topic)
 	for _, resource := range described {
 		for _, c := range resource.Configs {
 			if c.Key == "cleanup.policy" {

@@ -49,7 +49,7 @@ func newDestination() *destination {
 func describeDestination(ctx context.Context, k admin.Client, topic string) *destination {
 	d := newDestination()
 	d.expiry = ExpiryOf(kadm.ResourceConfig{Name: topic}, time.Now())
-	described, err := k.Admin.DescribeTopicConfigs(ctx, topic)
+	described, err := k.TopicConfigs(ctx, topic)
 	if err != nil || len(described) == 0 || described[0].Err != nil {
 		return d
 	}

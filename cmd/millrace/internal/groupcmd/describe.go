@@ -28,16 +28,13 @@ func describeCommand(s *cli.Session) *cobra.Command {
 				return cli.Usage(c, errors.New("specify either group names or --all"))
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				var groups []*admin.Group
+				var err error
 				if all {
-					listed, err := k.ListGroups(ctx, nil, nil)
-					if err != nil {
-						return err
-					}
-					for _, g := range listed {
-						names = append(names, g.Group)
-					}
+					groups, err = k.DescribeAllGroups(ctx)
+				} else {
+					groups, err = k.DescribeGroups(ctx, names)
 				}
-				groups, err := k.DescribeGroups(ctx, names)
 				if err != nil {
 					return err
 				}
@@ -50,12 +47,11 @@ func describeCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-func printDescribedGroups(s *cli.Session, groups []admin.Group, members bool) error {
+func printDescribedGroups(s *cli.Session, groups []*admin.Group, members bool) error {
 	if len(groups) == 0 {
 		s.Note("no groups")
 	}
-	for i := range groups {
-		g := &groups[i]
+	for i, g := range groups {
 		if i > 0 {
 			fmt.Fprintln(s.Out)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/client/admin"
 )
 
 // The formats in which produce reads records, besides text and JSON.
@@ -49,7 +50,7 @@ func describeTopic(ctx context.Context, s *cli.Session, topic string) (kadm.Reso
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, s.OptionalTimeout())
 	defer cancel()
-	configs, err := kadm.NewClient(c).DescribeTopicConfigs(ctx, topic)
+	configs, err := admin.NewClient(c, s.Timeout).TopicConfigs(ctx, topic)
 	if err != nil || len(configs) == 0 {
 		return kadm.ResourceConfig{Name: topic, Err: cmp.Or(err, errors.New("the response lacks the topic"))}, nil
 	}
