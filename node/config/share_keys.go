@@ -11,6 +11,9 @@ const (
 	shareBackoffMax     = "millrace.share.backoff.max.ms"
 )
 
+// AcceptsDeadLetters is the topic config that lets share groups use the topic for their dead letters.
+const AcceptsDeadLetters = "errors.deadletterqueue.group.enable"
+
 // The group configs that name a dead letter topic, and have records copied into it.
 const (
 	DeadLetterTopic  = "errors.deadletterqueue.topic.name"

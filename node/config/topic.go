@@ -80,7 +80,7 @@ func (l Layers) Topic(overrides Values) Topic {
 	}
 	t.MinDirtyRatio, _ = strconv.ParseFloat(text("min.cleanable.dirty.ratio"), 64)
 	t.KeySchema, t.ValueSchema = keySchemaConfigs.effective(overrides), valueSchemaConfigs.effective(overrides)
-	t.DeadLetters, t.DeliverAtTimestamp = text("errors.deadletterqueue.group.enable") == "true", text(shareDeliverAt) == "timestamp"
+	t.DeadLetters, t.DeliverAtTimestamp = text(AcceptsDeadLetters) == "true", text(shareDeliverAt) == "timestamp"
 	t.Tiering, t.RetentionPaused = tieringOf(text, number), text(RetentionPaused) == "true"
 	if small := number("internal.segment.bytes"); small > 0 {
 		t.SegmentBytes = small

@@ -62,7 +62,7 @@ var generalTopicKeys = []Key{
 		Doc: "How schema validation names the subject of a value" + strategies + schemaConfig},
 	{Name: "delete.retention.ms", Kind: Long, Removes: IfLowered, Default: "86400000", Brokers: from("log.cleaner.delete.retention.ms"), check: atLeast(0),
 		Doc: "Time for which a tombstone (a record that deletes its key) is retained after compaction. A consumer that reads from the beginning must reach it within this time. Tombstones are kept longer while a replica is offline."},
-	{Name: "errors.deadletterqueue.group.enable", Kind: Boolean, Removes: Never, Default: "false",
+	{Name: AcceptsDeadLetters, Kind: Boolean, Removes: Never, Default: "false",
 		Doc: "Whether share groups can use this topic as their dead letter topic."},
 	{Name: "file.delete.delay.ms", Kind: Long, Removes: Never, Default: "60000", Brokers: from("log.segment.delete.delay.ms"), check: atLeast(0),
 		Doc: "Delay before a deleted segment is removed from disk." + noEffect + " Files are removed when their last reader releases them."},

@@ -45,13 +45,13 @@ func (c *groupCluster) RestoredMillis() (millis int64) {
 	return millis
 }
 
+// IsReplayPosition does not depend on the queue's config, so that the offsets outlast a short change of it.
 func (c *groupCluster) IsReplayPosition(groupID, topic string) bool {
-	queue, named := adminapi.ReplayedGroup(groupID)
-	if !named {
+	if _, named := adminapi.ReplayedGroup(groupID); !named {
 		return false
 	}
-	letters, _ := c.image.Configs(catalog.ResourceGroup, queue).Get(config.DeadLetterTopic)
-	return letters == topic
+	enabled, _ := c.image.Configs(catalog.ResourceTopic, topic).Get(config.AcceptsDeadLetters)
+	return enabled == "true"
 }
 
 func (c *groupCluster) TopicNames(prefix string, f func(string) bool) {

@@ -10,6 +10,7 @@ import (
 	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
 	"millrace/node/catalog"
+	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 )
@@ -55,7 +56,7 @@ func (s *Service) CheckNewTopic(
 // belongsToMoved recognizes the topics of queues, Connect and Streams. These never run on both sides, and could not
 // use a mirror: dead letters and transactions are not forwarded.
 func (s *Service) belongsToMoved(c *core.Request, l *rollingLink, topic string, configs catalog.Configs) bool {
-	deadLetters, _ := configs.Get("errors.deadletterqueue.group.enable")
+	deadLetters, _ := configs.Get(config.AcceptsDeadLetters)
 	if deadLetters == "true" || isConnect(c.ClientID) {
 		return true
 	}
