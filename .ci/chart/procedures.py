@@ -147,7 +147,7 @@ def upgrade(operator, _):
     operator.follow("Installing", lambda script: script.replace("helm install", "helm install --set image.tag=old"))
     load = Load("orders", operator.client_settings())
     operator.follow("Pinning the cluster")
-    settled(operator, load, container="broker")
+    settled(operator, load)
     operator.use(TREE, BINARY)
     operator.follow("Upgrading")
     settled(operator, load)
