@@ -1,11 +1,13 @@
 package mirror
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
 	"millrace/internal/api/adminapi"
+	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
 )
@@ -59,21 +61,48 @@ func (s *syncer) tryReading(partitions []source.Partition) error {
 		if _, _, err := s.client.EpochEnd(p, p.Epoch); err != nil {
 			return err
 		}
-		f, err := s.client.Fetch(nil, source.Limits{Bytes: 1, PartitionBytes: 1}, source.Position{Partition: p, Offset: starts[i], LastEpoch: -1})
-		if err != nil {
-			return err
-		}
-		if d := f.Partitions[0]; d != nil {
-			_, err = source.Whole(d, starts[i])
-		} else { // throttled
-			_, err = s.client.Read(p, starts[i], 1)
-		}
-		f.Frame.Release()
-		if err != nil {
+		read := func(offset int64) error { return s.tryFetching(p, offset) }
+		earliest := func() ([]int64, error) { return s.client.Offsets(source.Earliest, p) }
+		if err := readAtStart(starts[i], read, earliest); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (s *syncer) tryFetching(p source.Partition, offset int64) error {
+	at := source.Position{Partition: p, Offset: offset, LastEpoch: -1}
+	f, err := s.client.Fetch(nil, source.Limits{Bytes: 1, PartitionBytes: 1}, at)
+	if err != nil {
+		return err
+	}
+	defer f.Frame.Release()
+	if d := f.Partitions[0]; d != nil {
+		_, err = source.Whole(d, offset)
+	} else { // throttled
+		_, err = s.client.Read(p, offset, 1)
+	}
+	return err
+}
+
+// startAttempts limits the reads of readAtStart.
+const startAttempts = 5
+
+// readAtStart reads at a partition's log start offset. It follows that offset if the source deletes records meanwhile,
+// as Kafka Streams does in its repartition topics.
+func readAtStart(start int64, read func(offset int64) error, earliest func() ([]int64, error)) error {
+	for attempt := 1; ; attempt++ {
+		err := read(start)
+		refusal, _ := errors.AsType[source.Error](err)
+		if refusal.Code != wire.ErrOffsetOutOfRange || attempt == startAttempts {
+			return err
+		}
+		starts, err := earliest()
+		if err != nil {
+			return err
+		}
+		start = starts[0]
+	}
 }
 
 const hiddenText = "the source hides it from the mirror's user: grant READ and DESCRIBE_CONFIGS, or leave it out with --exclude"
