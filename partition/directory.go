@@ -55,8 +55,20 @@ type Leftovers struct {
 	err   error
 }
 
+// IgnoreLeftovers makes Install delete the files in a directory instead of salvaging their batches. Files of unknown
+// origin may have other records at the same offsets and leader epochs. It must be called before any log is opened.
+func (s *Shared) IgnoreLeftovers(dir string) {
+	if s.ignoredLeftovers == nil {
+		s.ignoredLeftovers = map[string]bool{}
+	}
+	s.ignoredLeftovers[dir] = true
+}
+
 // FindLeftovers reads a directory, which need not exist, for Install. That reports any error. Any task may call it.
 func (s *Shared) FindLeftovers(dir string) *Leftovers {
+	if s.ignoredLeftovers[dir] {
+		return &Leftovers{dir: dir}
+	}
 	names, err := s.host.Disk.List(dir)
 	if err != nil && !errors.Is(err, host.ErrNotExist) {
 		return &Leftovers{err: err}

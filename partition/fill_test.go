@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"millrace/internal/base/level"
+	"millrace/node/host"
 	"millrace/partition"
 	"millrace/partition/batch"
 )
@@ -479,4 +480,30 @@ func TestRotInTheLastBlock(t *testing.T) {
 	}
 	verify(t, l, 3, 400)
 	l.Close()
+}
+
+func TestIgnoredLeftoversAreNotSalvaged(t *testing.T) {
+	h, s, _ := onMachine(t, partition.Options{})
+	s.IgnoreLeftovers("unknown")
+	for dir, want := range map[string]int{"own": 1, "unknown": 0} {
+		if err := h.Disk.Mkdir(dir); err != nil {
+			t.Fatal(err)
+		}
+		f, err := h.Disk.Create(dir+"/00000000000000000000.log", 0, host.Mode{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(f.WriteAt(oneRecordBatch(t, 0, 50), 0), f.Close()); err != nil {
+			t.Fatal(err)
+		}
+		l, err := partition.Install(s, s.FindLeftovers(dir), partition.Manifest{End: 1, LastStable: 1,
+			Epochs: []partition.EpochStart{{}}, Producers: partition.NewProducers().Encode(nil)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := len(completeCheckpoint(t, l).Damaged); got != want {
+			t.Errorf("%s: got %d files to salvage, want %d", dir, got, want)
+		}
+		l.Close()
+	}
 }

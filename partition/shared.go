@@ -104,6 +104,8 @@ type Shared struct {
 	writers     []*writer
 	files       *fileCache
 	cacheBudget *cacheBudget
+	// ignoredLeftovers has the directories of IgnoreLeftovers.
+	ignoredLeftovers map[string]bool
 	// removals is the queue of runRemovals.
 	removals *host.Queue[removal]
 	// closing is not 0 once Close was called.

@@ -79,6 +79,9 @@ type Options struct {
 	IgnoreSaturation bool
 	// Scheduler is that of the log's volume. If nil, the log creates its own.
 	Scheduler *iosched.Scheduler
+	// OnDeleted, if set, is called by Open for each key that the remaining files delete, singly or with its shard. A
+	// later record may have set the key again.
+	OnDeleted func(key string)
 }
 
 func (o Options) withDefaults() (Options, error) {

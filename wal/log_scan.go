@@ -175,6 +175,7 @@ func (r *logScan) restartAt(g groupHeader) {
 		"though group %d was written after it: %s at offset %d",
 		ErrCorrupt, r.sequence+1, r.endName, r.endOffset, g.sequence, r.scanner.name, headerBlock)
 	r.recovery = newRecovery()
+	r.deleted = r.w.o.OnDeleted
 	r.lastFile = nil
 	r.empty = r.empty[:0]
 	r.unproven = nil

@@ -66,6 +66,7 @@ func (w *writer) load(fm *fileManager) (*logScan, []RecoveredShard, error) {
 			ErrCorrupt, w.o.Dir)
 	}
 	scan := &logScan{w: w, manager: fm, recovery: newRecovery()}
+	scan.recovery.deleted = w.o.OnDeleted
 	scan.scanner.buffer = w.host.Buffers.Get(w.o.readBufferBytes())
 	defer scan.scanner.buffer.Release()
 	for _, number := range numbers {

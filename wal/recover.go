@@ -11,6 +11,8 @@ type recovery struct {
 	shards    map[uint64]*shardRecovery
 	sequence  uint64 // sequence number of the last replayed group; 0 if there is none
 	firstFile uint64 // number of the oldest file that the last replayed group needs
+	// deleted is Options.OnDeleted, or nil.
+	deleted func(key string)
 }
 
 // shardRecovery is the state of one shard during replay.
@@ -46,6 +48,11 @@ func (r *recovery) add(g groupHeader, records []scannedRecord) error {
 
 func (r *recovery) applyRecord(rec *scannedRecord) error {
 	if rec.kind == kindForget {
+		if s := r.shards[rec.shard]; s != nil {
+			for _, key := range slices.Sorted(maps.Keys(s.states)) {
+				r.noteDeleted(key)
+			}
+		}
 		delete(r.shards, rec.shard)
 		return nil
 	}
@@ -83,12 +90,19 @@ func (r *recovery) applyRecord(rec *scannedRecord) error {
 	case kindState:
 		s.states[string(rec.body)], s.sorted = *rec, nil
 	case kindDelete:
+		r.noteDeleted(string(rec.body))
 		delete(s.states, string(rec.body))
 		s.sorted = nil
 	default:
 		return fmt.Errorf("%w: it has records of kind %d, which this release does not support", ErrForeign, rec.kind)
 	}
 	return nil
+}
+
+func (r *recovery) noteDeleted(key string) {
+	if r.deleted != nil {
+		r.deleted(key)
+	}
 }
 
 func (s *shardRecovery) lastIndex() uint64 {

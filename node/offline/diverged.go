@@ -54,7 +54,8 @@ func DiscardDiverged(h host.Host, o wal.Options, discard bool) (found Diverged, 
 	if !discard {
 		return found, nil
 	}
-	// The next start deletes the partitions' directories as orphans, and creates the shards that the catalog lists.
+	// The next start deletes the partitions' directories, which it knows by these records, and creates the shards that
+	// the catalog lists.
 	for _, s := range shards {
 		if err := d.Write(h, wal.Append{Shard: s.ID, Forget: true}); err != nil {
 			return found, err

@@ -117,6 +117,9 @@ const (
 // Directories returns the directory names, below PartitionsDir, of the partitions in a recovered shard's checkpoint.
 func Directories(recovered wal.RecoveredShard) iter.Seq[string] { return entry.Directories(recovered) }
 
+// PartitionOfKey returns the partition whose state record in the WAL has a key, or false for another key.
+func PartitionOfKey(key string) (partition.ID, bool) { return entry.PartitionOfKey(key) }
+
 // IsDirectory reports whether name has the form of a partition directory's name.
 func IsDirectory(name string) bool {
 	_, _, ok := ParseDirectory(name)

@@ -112,10 +112,34 @@ func runLostShard(seed uint64) error {
 	})
 }
 
+// runBothAtOnce discards the metadata together with a shard, so that the next start knows none of the shard's topics.
+func runBothAtOnce(seed uint64) error {
+	lose := func(c *returnedCluster) error {
+		if err := c.Produce(c.h, c.Sets[0], c.topic, 0, "lost"); err != nil {
+			return err
+		}
+		return errorOf(c.createAndWrite("lost", 1, 2, 3))
+	}
+	return runReturn(seed, lose, func(c *returnedCluster) error {
+		if found, err := c.diverged(true); err != nil || !found.Metadata || found.Shards == 0 {
+			return fmt.Errorf("got %+v, %w; want the metadata and a shard", found, err)
+		}
+		if err := c.Up(c.h, 2); err != nil {
+			return err
+		}
+		if got := c.Sets[2].Keeper.UnknownDirectories(); len(got) > 0 {
+			return fmt.Errorf("got the unknown directories %q, want those of the discarded replicas deleted", got)
+		}
+		return nil
+	})
+}
+
 func errorOf[T any](_ T, err error) error { return err }
 
 func TestNewestSnapshotIsReported(t *testing.T) {
-	for name, run := range map[string]func(uint64) error{"its last record": runLastRecord, "a lost shard": runLostShard} {
+	for name, run := range map[string]func(uint64) error{
+		"its last record": runLastRecord, "a lost shard": runLostShard, "the metadata and a shard": runBothAtOnce,
+	} {
 		for seed := range storetest.SeedCount(testing.Short(), 3, 1) {
 			if err := run(seed); err != nil {
 				t.Errorf("%s, seed %d: %v", name, seed, err)

@@ -75,7 +75,7 @@ func (s *Set) open() error {
 	if !datadir.WALOnOwnVolume(s.host) {
 		s.o.WAL.Scheduler = s.o.Partitions.Scheduler
 	}
-	recovered, err := s.openWAL()
+	recovered, held, err := s.openWAL()
 	if err != nil {
 		return err
 	}
@@ -98,7 +98,9 @@ func (s *Set) open() error {
 	if s.metadata, err = newMetadata(s.host.Tasks, own.State, s.o.Knows); err != nil {
 		return err
 	}
-	if err := s.Keeper.RemoveLeftovers(s.partitions, recovered, s.metadata.loggedTopics(own)); err != nil {
+	logged := s.metadata.loggedTopics(own)
+	knows := func(topic catalog.ID) bool { return held[topic] || logged(topic) }
+	if err := s.Keeper.RemoveLeftovers(s.partitions, recovered, knows); err != nil {
 		return err
 	}
 	if s.metadata.beginsBelowOldest(own) {
@@ -202,25 +204,34 @@ func deepQueueBytes(cacheLimit int64) int64 {
 }
 
 // openWAL sizes the write-ahead log for the machine and its disk, and recovers it.
-func (s *Set) openWAL() ([]wal.RecoveredShard, error) {
+//
+// held has the topics of the partitions that the WAL has deleted. A snapshot or `recover diverged` does that without a
+// checkpoint, and the metadata may have lost the topic too, so nothing else shows whose directories they are.
+func (s *Set) openWAL() (_ []wal.RecoveredShard, held map[catalog.ID]bool, _ error) {
 	share := int64(grownLogShare)
 	if datadir.WALOnOwnVolume(s.host) {
 		share = datadir.OwnVolumeLogShare
 	}
 	if err := s.o.growLog(datadir.WALDisk(s.host), share); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	o, err := datadir.FitLog(s.host, s.o.WAL)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	o.MaxInFlight = cmp.Or(o.MaxInFlight, 2)
+	held = map[catalog.ID]bool{}
+	o.OnDeleted = func(key string) {
+		if id, ok := shard.PartitionOfKey(key); ok {
+			held[id.Topic] = true
+		}
+	}
 	recovered, err := s.pair.OpenLog(&s.identity, o)
 	s.wal = s.pair.Log
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return recovered, s.pair.MarkStart(&s.identity)
+	return recovered, held, s.pair.MarkStart(&s.identity)
 }
 
 // awaitReady starts the creator, the movers and the reconciler, and waits until the reconciler reports that the node is

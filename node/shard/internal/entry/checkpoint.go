@@ -75,6 +75,16 @@ func AppendDeletions(state []wal.State, id partition.ID, chain *partition.Checkp
 // IsPartitionRecord reports whether a state record is one for DecodePartition.
 func IsPartitionRecord(s wal.State) bool { return strings.HasPrefix(s.Key, statePartition) }
 
+// PartitionOfKey returns the partition whose state record has a key, or false for another key.
+func PartitionOfKey(key string) (partition.ID, bool) {
+	name, ok := strings.CutPrefix(key, statePartition)
+	if !ok {
+		return partition.ID{}, false
+	}
+	id, _, ok := ParseDirectory(name)
+	return id, ok
+}
+
 // DecodePartition decodes a "partition/..." state record, with its parts from all records of the shard.
 func DecodePartition(s wal.State, all []wal.State) (r PartitionRecord, err error) {
 	fail := func(err error) (PartitionRecord, error) {

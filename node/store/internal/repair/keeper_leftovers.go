@@ -27,7 +27,7 @@ const droppedName = "dropped-partitions"
 const reviewUnknownEvery = 5 * time.Second
 
 // RemoveLeftovers deletes, at startup, this broker's partition directories that no checkpoint names, and leaves those
-// of unknown topics as they are. knows reports whether the metadata in the WAL has or had a topic.
+// of unknown topics as they are. knows reports whether the WAL shows that this broker has or had a topic.
 //
 // The checkpoint that dropped a partition has first described the copy to keep, if any. A partition that was created
 // after the last checkpoint is created again when its Raft entries are replayed.
@@ -62,6 +62,7 @@ func (k *Keeper) RemoveLeftovers(
 			// This removes only an empty directory. Listing it would make the disk watch it, and fail once it is moved.
 			if k.o.Host.Disk.Remove(path) != nil {
 				unknown = append(unknown, dir)
+				partitions.IgnoreLeftovers(path)
 			}
 			continue
 		}
