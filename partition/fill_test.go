@@ -493,7 +493,7 @@ func TestIgnoredLeftoversAreNotSalvaged(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := errors.Join(f.WriteAt(oneRecordBatch(t, 0, 50), 0), f.Close()); err != nil {
+		if err := errors.Join(f.WriteAt(0, oneRecordBatch(t, 0, 50)), f.Close()); err != nil {
 			t.Fatal(err)
 		}
 		l, err := partition.Install(s, s.FindLeftovers(dir), partition.Manifest{End: 1, LastStable: 1,
