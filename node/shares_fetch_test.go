@@ -120,6 +120,10 @@ func TestShareFetch(t *testing.T) {
 	q.ShareSessionEpoch = share.FinalEpoch
 	s.expect(q, "")
 	s.expect(s.request(1), "SHARE_SESSION_NOT_FOUND")
+	until(t, "the session's locks are released", func() bool { // the response does not wait for that
+		status, code := partsOf(b).features.shares.Describe(share.Key{Group: "g", Topic: s.topic})
+		return code == wire.ErrNone && len(status.Locks) == 0
+	})
 	s.epoch = 0
 	q = s.request(10)
 	q.MinBytes, q.MaxBytes = 1<<20, 1
