@@ -160,6 +160,11 @@ func (r *replica) installSnapshot(s *raftpb.Snapshot) ([]wal.State, error) {
 	r.partitions.Publish()
 	r.reads.complete(r.applied)
 	r.partitions.FindHoles()
+	// The snapshot lets the WAL free its files without a checkpoint, and with them the record that the dropped
+	// partitions' directories are this broker's.
+	if r.partitions.HasDropped() && r.o.Checkpoint != nil {
+		r.o.Checkpoint()
+	}
 	r.o.Metrics.Snapshots.Add(1)
 	r.host.Log.Info("installed a snapshot from the leader; fetching missing records",
 		"shard", r.id, "entry", index, "partitions not whole", r.partitions.Incomplete())

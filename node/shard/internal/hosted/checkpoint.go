@@ -34,6 +34,9 @@ func (s *Partitions) Unsaved() bool {
 	return len(s.changed) > 0 || len(s.dropped) > 0 || s.queues.applied != s.queues.saved
 }
 
+// HasDropped reports whether the files of a dropped partition wait for the next checkpoint.
+func (s *Partitions) HasDropped() bool { return len(s.dropped) > 0 }
+
 // Capture begins a checkpoint at the applied index, and resets the tracking of changes. It also returns the deletions
 // of the state records of dropped partitions.
 func (s *Partitions) Capture() (out *Checkpoint, deletions []wal.State) {
