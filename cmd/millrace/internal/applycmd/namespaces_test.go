@@ -2,6 +2,7 @@ package applycmd
 
 import (
 	"testing"
+	"time"
 
 	"millrace/cmd/millrace/internal/cli"
 )
@@ -54,6 +55,12 @@ func TestTopicsAreJudgedByTheNamespacesOfTheirRun(t *testing.T) {
 		want(cli.ExitRefused, "at most 8d", "!partitions", "nothing was changed")
 	c.apply("a", "namespaces: {shop.: {owner: shop, maxPartitions: 6, maxRetention: 9d}}\n"+grown).want(ok, "!warning")
 	c.run("produce shop.a x").want(ok)
+	k := c.direct().Admin
+	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(10 * time.Millisecond) {
+		if usage, err := k.NamespaceUsage(t.Context(), ""); err == nil && usage.Namespaces[0].Bytes > 0 {
+			break // the brokers reuse a recent survey of the sizes
+		}
+	}
 	c.apply("a", "namespaces: {shop.: {owner: shop, maxBytes: 1, maxRetention: 1d}}\n"+grown, "--dry-run").
 		want(cli.ExitDrift, "warning: topic shop.a breaks a limit", "this budget refuses their producers")
 	// The longer prefix takes the existing topic, which frees the partitions of the shorter one.
