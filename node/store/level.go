@@ -11,6 +11,7 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
+	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
 )
 
@@ -26,6 +27,14 @@ func (s *Set) followLevel(w host.Waiter) {
 	for !s.tasks.Stopped() {
 		image := s.Catalog()
 		raised := image.Level() > identity.Level
+		if raised && identity.Level < level.Thirteen {
+			// No file lists the partitions that were dropped below level 13. If a power failure brought back their
+			// directories, a start at that level would take them for those of unknown topics.
+			if err := s.host.Disk.SyncDir(shard.PartitionsDir); err != nil {
+				s.tasks.Fail(fmt.Errorf("sync the partitions: %w", err))
+				return
+			}
+		}
 		if raised {
 			identity.Level, identity.Generation = image.Level(), image.Generation
 		}
