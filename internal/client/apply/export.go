@@ -352,7 +352,9 @@ func (e *Export) AddCompatibility(ctx context.Context, r Registry) (err error) {
 	if err != nil {
 		return err
 	}
-	maps.DeleteFunc(e.Schemas, func(name string, s *exportedSubject) bool { return isContext(name) && s.Compatibility == "" })
+	maps.DeleteFunc(e.Schemas, func(name string, s *exportedSubject) bool {
+		return isContext(name) && s.Compatibility == ""
+	})
 	e.Compatibility, err = r.Compatibility(ctx, "")
 	return err
 }

@@ -77,7 +77,8 @@ func (n *NewerValues) Add(ctx context.Context, r *kgo.Record, written time.Time)
 		return nil
 	}
 	if n.configsErr != nil {
-		return fmt.Errorf("the configs of topic %s cannot be read to see whether it is compacted: %w", n.topic, n.configsErr)
+		return fmt.Errorf("the configs of topic %s cannot be read to see whether it is compacted: %w",
+			n.topic, n.configsErr)
 	}
 	if n.latest == nil {
 		if err := n.read(ctx); err != nil {

@@ -59,7 +59,9 @@ func TestListingsLeaveOutWhatIsDeletedMeanwhile(t *testing.T) {
 	if got, err := k.DescribeAllGroups(ctx); err != nil || len(got) != 1 || got[0].Group != "kept" {
 		t.Errorf("got %d groups and the error %v, want only the group kept", len(got), err)
 	}
-	topics := slices.DeleteFunc(slices.Clone(admin.ConfigKinds), func(k admin.ConfigKind) bool { return k.Name != "topic" })
+	topics := slices.DeleteFunc(slices.Clone(admin.ConfigKinds), func(k admin.ConfigKind) bool {
+		return k.Name != "topic"
+	})
 	k = connect(&afterResponse{key: kmsg.ListConfigResources, do: func() { other.DeleteTopic(ctx, "deleted") }})
 	listed, err := k.ListConfigs(ctx, topics)
 	var got []string

@@ -11,7 +11,7 @@ import (
 )
 
 // changingRegistry serves versions in pages of at most limit, and lets change replace them after each page.
-func changingRegistry(t *testing.T, versions []Schema, limit int, change func(page int, all []Schema) []Schema) *Client {
+func changingRegistry(t *testing.T, versions []Schema, limit int, change func(int, []Schema) []Schema) *Client {
 	registry := http.NewServeMux()
 	registry.HandleFunc("/subjects", func(w http.ResponseWriter, _ *http.Request) {
 		json.NewEncoder(w).Encode([]string{"orders-value"})
