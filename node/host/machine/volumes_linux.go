@@ -45,7 +45,7 @@ func syncfsReportsErrors() bool {
 	}
 	var major, minor int
 	_, err := fmt.Sscanf(unix.ByteSliceToString(u.Release[:]), "%d.%d", &major, &minor)
-	return err == nil && (major > 5 || major == 5 && minor >= 17)
+	return err == nil && (major > 5 || (major == 5 && minor >= 17))
 }
 
 // coveredBySyncfs reports whether syncFileSystems includes a path.
