@@ -93,9 +93,6 @@ func (g *generator) reference(space string) any {
 	if simple, ok := strings.CutPrefix(name, space+"."); ok && g.percent(50) {
 		name = simple
 	}
-	if g.percent(10) {
-		return object{"type": name}
-	}
 	return name
 }
 

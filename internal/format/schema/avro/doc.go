@@ -5,6 +5,7 @@
 //
 //   - The limits of package schema apply.
 //   - A byte-order mark, and a comment after the end of the schema, are accepted.
+//   - {"type":"Name"} refers to a named type, as in Java before 1.12.2. Its canonical text is "Name", which all read.
 //   - A schema is refused if its canonical text would not parse.
 //   - A field that matches several of the writer's fields through aliases is an incompatibility; Java throws an exception.
 //

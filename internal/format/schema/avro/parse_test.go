@@ -18,6 +18,11 @@ var canonicalTexts = []struct{ text, want string }{
 	{`{"type":"record","name":"a.R","fields":[{"name":"f","type":"a.F"},{"name":"g","type":{"type":"fixed","name":"F","namespace":"a","size":1}}]}`,
 		`{"type":"record","name":"R","namespace":"a","fields":[{"name":"f","type":{"type":"fixed","name":"F","size":1}},{"name":"g","type":"F"}]}`},
 	{linkedList, linkedList},
+	{record(`{"name":"f","type":["null",{"type":"R"}]}`), record(`{"name":"f","type":["null","R"]}`)},
+	{
+		record(`{"name":"f","type":{"type":"fixed","name":"F","size":1}}`, `{"name":"g","type":{"type":"F"}}`),
+		record(`{"name":"f","type":{"type":"fixed","name":"F","size":1}}`, `{"name":"g","type":"F"}`),
+	},
 }
 
 func TestCanonical(t *testing.T) {
