@@ -55,7 +55,7 @@ func (s *Service) alterAll(c *core.Request, list []resourceChanges, full, valida
 	}
 }
 
-// alter changes the configs of one resource, or only validates the change. With full, it replaces all of them.
+// alter changes the configs of one resource, or only validates the change. With full, it unsets the others.
 func (s *Service) alter(c *core.Request, kind int8, name string, full bool, changes []alteration, validate bool) (wire.ErrorCode, string) {
 	if catalog.ResourceType(kind) == catalog.ResourceBrokerLogger && !full {
 		return s.alterLoggers(c, name, changes, validate)
@@ -83,6 +83,9 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 			return code, why
 		}
 		command.Changes = append(command.Changes, done)
+	}
+	if full && command.Type == catalog.ResourceTopic {
+		command = replaceKafkaConfigs(command, was)
 	}
 	after, result := catalog.Apply(image, image.Index+1, command)
 	if result.Error != wire.ErrNone {

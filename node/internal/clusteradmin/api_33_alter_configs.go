@@ -1,7 +1,11 @@
 package clusteradmin
 
 import (
+	"slices"
+	"strings"
+
 	"millrace/net/wire"
+	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
 )
@@ -24,4 +28,18 @@ func (s *Service) alterConfigs(c *core.Request, q *wire.AlterConfigsRequest) wir
 		})
 	}
 	return a
+}
+
+// replaceKafkaConfigs returns the command that replaces a topic's configs, except those of Millrace that it omits.
+// A tool for Kafka does not know those, and would end deletion protection, a pause of retention or a table unnoticed.
+func replaceKafkaConfigs(command catalog.SetConfigs, was catalog.Configs) catalog.SetConfigs {
+	command.Full = false
+	for _, c := range was {
+		ours := strings.HasPrefix(c.Name, "millrace.") || strings.HasPrefix(c.Name, "table.")
+		named := slices.ContainsFunc(command.Changes, func(x catalog.ConfigChange) bool { return x.Name == c.Name })
+		if !ours && !named {
+			command.Changes = append(command.Changes, catalog.ConfigChange{Name: c.Name, Op: catalog.ConfigDelete})
+		}
+	}
+	return command
 }
