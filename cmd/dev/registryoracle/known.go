@@ -51,6 +51,10 @@ func differencesOfText() []known {
 		names("body.messages"), slices.Concat(eachFormat("FULL-incompatible FULL_TRANSITIVE-incompatible"), of("protobuf json",
 			"check-incompatible BACKWARD-incompatible BACKWARD_TRANSITIVE-incompatible FORWARD-incompatible FORWARD_TRANSITIVE-incompatible")),
 	}, {
+		"The refusal to delete a referenced schema also names the versions that refer to it.",
+		"They must be deleted first. The status, the code and the first sentence are equal.",
+		names("body.message"), names("delete-referenced-version delete-referenced-subject"),
+	}, {
 		"The `message` about a missing or mistyped field is a string, not a list.",
 		"Clients decode it as a string.",
 		names("body.message"), names("no-schema schema-number unknown-type"),
