@@ -32,8 +32,11 @@ func TestRestartsAndOtherSystems(t *testing.T) {
 		native.wantRecords(b, "kept", want)
 		run.stop(b)
 		for _, dir := range tested.glob("data/partitions/*") {
-			tested.write(filepath.Join("data/partitions", filepath.Base(dir), ".DS_Store"), "Finder was here")
+			if info, err := os.Stat(dir); err == nil && info.IsDir() {
+				tested.write(filepath.Join("data/partitions", filepath.Base(dir), ".DS_Store"), "Finder was here")
+			}
 		}
+		tested.write("data/partitions/.DS_Store", "Finder was here")
 	}
 }
 
