@@ -103,8 +103,8 @@ type CreatePartitions struct {
 type SetConfigs struct {
 	Type ResourceType
 	Name string
-	// Full replaces all of the resource's configs with the values in Changes (AlterConfigs). Otherwise the
-	// changes are applied in order (IncrementalAlterConfigs).
+	// Full replaces all of the resource's configs with the values in Changes. Only brokers up to 0.7.0 propose it.
+	// Otherwise the changes are applied in order.
 	Full    bool
 	Changes []ConfigChange
 }

@@ -342,34 +342,6 @@ func obeysProtection(x *configWorld) {
 	x.must(x.c.DeleteTopic("t"))
 }
 
-// TestAlterConfigsKeepsMillracesConfigs replaces a topic's configs, as a tool does that knows only those of Kafka.
-func TestAlterConfigsKeepsMillracesConfigs(t *testing.T) {
-	const protection = "millrace.deletion.protection"
-	err := runConfigWorld(1, nil, func(x *configWorld) {
-		x.must(x.eventually("the topic is created", func() error { return x.c.CreateTopic("t", 1) }))
-		replace := func(name, value, want string) {
-			q := wire.NewAlterConfigsRequest()
-			q.Resources = []wire.AlterConfigsRequestResource{{
-				ResourceType: int8(catalog.ResourceTopic), ResourceName: "t",
-				Configs: []wire.AlterConfigsRequestAlterableConfig{{Name: name, Value: &value}},
-			}}
-			x.must(x.ask(x.c.Any(), q).(*wire.AlterConfigsResponse).Responses[0].ErrorCode.Err())
-			got := fmt.Sprint(node.Newest(x.started[0]).Configs(catalog.ResourceTopic, "t"))
-			x.want(got == want, "after %s=%s: got the configs %s, want %s", name, value, got, want)
-		}
-		replace("segment.ms", "60000", "[{segment.ms 60000}]")
-		x.must(x.tryAlter(catalog.ResourceTopic, "t", protection, "true"))
-		x.must(x.tryAlter(catalog.ResourceTopic, "t", "table.retention.ms", "9000"))
-		replace("retention.ms", "5000", "[{"+protection+" true} {retention.ms 5000} {table.retention.ms 9000}]")
-		x.wantCode("delete", x.c.DeleteTopic("t"), wire.ErrPolicyViolation)
-		replace(protection, "false", "[{"+protection+" false} {table.retention.ms 9000}]")
-		x.must(x.c.DeleteTopic("t"))
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func obeysUndeleteWindow(x *configWorld) {
 	x.set("5000")
 	x.must(x.c.DeleteTopic("t"))

@@ -55,7 +55,7 @@ func (s *Service) alterAll(c *core.Request, list []resourceChanges, full, valida
 	}
 }
 
-// alter changes the configs of one resource, or only validates the change. With full, it unsets the others.
+// alter changes the configs of one resource, or only validates the change. With full, it unsets omitted ones.
 func (s *Service) alter(c *core.Request, kind int8, name string, full bool, changes []alteration, validate bool) (wire.ErrorCode, string) {
 	if catalog.ResourceType(kind) == catalog.ResourceBrokerLogger && !full {
 		return s.alterLoggers(c, name, changes, validate)
@@ -67,7 +67,7 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 	if code, why := s.checkResource(image, catalog.ResourceType(kind), name); code != wire.ErrNone && !throttlesMoves(image, kind, name, changes) {
 		return code, why
 	}
-	command := catalog.SetConfigs{Type: catalog.ResourceType(kind), Name: name, Full: full}
+	command := catalog.SetConfigs{Type: catalog.ResourceType(kind), Name: name}
 	was := image.Configs(command.Type, name)
 	seen := make(map[string]bool)
 	for _, change := range changes {
@@ -84,8 +84,8 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 		}
 		command.Changes = append(command.Changes, done)
 	}
-	if full && command.Type == catalog.ResourceTopic {
-		command = replaceKafkaConfigs(command, was)
+	if full {
+		command.Changes = append(command.Changes, unsetOmitted(was, seen)...)
 	}
 	after, result := catalog.Apply(image, image.Index+1, command)
 	if result.Error != wire.ErrNone {

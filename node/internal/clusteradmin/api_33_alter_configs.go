@@ -1,17 +1,14 @@
 package clusteradmin
 
 import (
-	"slices"
-	"strings"
-
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/internal/core"
 )
 
-// alterConfigs replaces all configs of resources, unsetting those that the request omits. Kafka has deprecated it for
-// IncrementalAlterConfigs, but older clients still send it.
+// alterConfigs replaces the configs of resources, unsetting those of Kafka that the request omits. Kafka has deprecated
+// it for IncrementalAlterConfigs, but older clients still send it.
 func (s *Service) alterConfigs(c *core.Request, q *wire.AlterConfigsRequest) wire.Message {
 	a := wire.NewAlterConfigsResponse()
 	list := make([]resourceChanges, len(q.Resources))
@@ -30,16 +27,13 @@ func (s *Service) alterConfigs(c *core.Request, q *wire.AlterConfigsRequest) wir
 	return a
 }
 
-// replaceKafkaConfigs returns the command that replaces a topic's configs, except those of Millrace that it omits.
-// A tool for Kafka does not know those, and would end deletion protection, a pause of retention or a table unnoticed.
-func replaceKafkaConfigs(command catalog.SetConfigs, was catalog.Configs) catalog.SetConfigs {
-	command.Full = false
+// unsetOmitted returns the deletions of the configs in was that the request does not name. It leaves the extensions:
+// a tool for Kafka does not know them, and would end deletion protection, a table or a queue's order unnoticed.
+func unsetOmitted(was catalog.Configs, named map[string]bool) (deletions []catalog.ConfigChange) {
 	for _, c := range was {
-		ours := strings.HasPrefix(c.Name, "millrace.") || strings.HasPrefix(c.Name, "table.")
-		named := slices.ContainsFunc(command.Changes, func(x catalog.ConfigChange) bool { return x.Name == c.Name })
-		if !ours && !named {
-			command.Changes = append(command.Changes, catalog.ConfigChange{Name: c.Name, Op: catalog.ConfigDelete})
+		if !named[c.Name] && !config.DynamicExtension(c.Name) {
+			deletions = append(deletions, catalog.ConfigChange{Name: c.Name, Op: catalog.ConfigDelete})
 		}
 	}
-	return command
+	return deletions
 }
