@@ -9,7 +9,7 @@ import (
 	"millrace/node/catalog"
 )
 
-// TestAlterConfigsKeepsExtensions replaces the configs of each kind of resource, as a tool does that knows only Kafka's.
+// TestAlterConfigsKeepsExtensions replaces the configs of each kind of resource, like a tool that knows only Kafka.
 func TestAlterConfigsKeepsExtensions(t *testing.T) {
 	type setting = catalog.Config
 	for _, c := range []struct {
