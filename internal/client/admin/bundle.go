@@ -1,13 +1,10 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"regexp"
 	"strconv"
-
-	"millrace/internal/system/parallel"
 )
 
 // BundlePart is one query of a debug bundle. Its result is stored as JSON under Name, also if it comes with an error.
@@ -31,7 +28,7 @@ func (k Client) BundleParts(ctx context.Context) ([]BundlePart, error) {
 		bundlePart("health", k.Health),
 		bundlePart("topics", k.describeAllTopics),
 		bundlePart("deleted-topics", k.DeletedTopics),
-		bundlePart("groups", k.describeAllGroups),
+		bundlePart("groups", k.DescribeAllGroups),
 		bundlePart("reassignments", k.Reassignments),
 		bundlePart("quotas", k.ListQuotas),
 		bundlePart("clients", func(ctx context.Context) (*Top, error) { return k.Top(ctx, TopQuery{Limit: bundledClients}) }),
@@ -68,27 +65,6 @@ func (k Client) describeAllTopics(ctx context.Context) ([]Topic, error) {
 		return nil, fmt.Errorf("listing topics: %w", err)
 	}
 	return k.DescribeTopics(ctx, topics.Names())
-}
-
-// describeAllGroups goes on after a group that cannot be described, and returns the first error.
-func (k Client) describeAllGroups(ctx context.Context) ([]*Group, error) {
-	groups, failed := k.ListGroups(ctx, nil, nil)
-	replies, err := parallel.Map(groups, func(listed GroupSummary) (reply[*Group], error) {
-		if ctx.Err() != nil {
-			return reply[*Group]{err: ctx.Err()}, nil
-		}
-		g, err := k.DescribeGroup(ctx, listed.Group)
-		return reply[*Group]{g, err}, nil
-	})
-	all := []*Group{}
-	for _, r := range replies {
-		if r.err == nil {
-			all = append(all, r.value)
-		} else if failed == nil {
-			failed = r.err
-		}
-	}
-	return all, cmp.Or(failed, err)
 }
 
 var (

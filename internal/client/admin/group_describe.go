@@ -99,19 +99,25 @@ func (k Client) DescribeGroups(ctx context.Context, names []string) ([]*Group, e
 }
 
 // DescribeAllGroups is DescribeGroups for the groups that the user can list, without those that are deleted meanwhile.
+// After a failure it continues, and returns the other groups with the first error.
 func (k Client) DescribeAllGroups(ctx context.Context) ([]*Group, error) {
-	listed, err := k.ListGroups(ctx, nil, nil)
-	if err != nil {
-		return nil, err
-	}
-	groups, err := parallel.Map(listed, func(summary GroupSummary) (*Group, error) {
-		g, err := k.describeWithRemovals(ctx, summary.Group)
-		if errors.Is(err, kerr.GroupIDNotFound) {
-			return nil, nil
+	listed, failed := k.ListGroups(ctx, nil, nil)
+	replies, err := parallel.Map(listed, func(summary GroupSummary) (reply[*Group], error) {
+		if ctx.Err() != nil {
+			return reply[*Group]{err: ctx.Err()}, nil
 		}
-		return g, err
+		g, err := k.describeWithRemovals(ctx, summary.Group)
+		return reply[*Group]{g, err}, nil
 	})
-	return slices.DeleteFunc(groups, func(g *Group) bool { return g == nil }), err
+	groups := []*Group{}
+	for _, r := range replies {
+		if r.err == nil {
+			groups = append(groups, r.value)
+		} else if !errors.Is(r.err, kerr.GroupIDNotFound) {
+			failed = cmp.Or(failed, r.err)
+		}
+	}
+	return groups, cmp.Or(failed, err)
 }
 
 func (k Client) describeWithRemovals(ctx context.Context, name string) (*Group, error) {
