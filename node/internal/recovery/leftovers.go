@@ -37,11 +37,16 @@ func IsDeadDestination(image *catalog.Image, listed *catalog.Shard) bool {
 // NothingToRescue reports whether no reassignment will read the files of a fenced shard, because its authoritative
 // replica lacks all the partitions that are left. lacking are those that this replica has reported.
 func NothingToRescue(image *catalog.Image, listed *catalog.Shard, lacking []catalog.Numbered) bool {
-	count := int32(0)
-	for _, n := range lacking {
-		if _, p, exists := image.Partition(n.ID); exists && p.Shard == listed.ID && p.Moved == n.Number {
-			count++
+	return len(StillListedIn(image, listed.ID, lacking)) == int(listed.Partitions)
+}
+
+// StillListedIn returns those of the partitions that a shard owns, unless they have moved since their report.
+func StillListedIn(image *catalog.Image, shard uint64, reported []catalog.Numbered) map[catalog.PartitionID]bool {
+	listed := map[catalog.PartitionID]bool{}
+	for _, n := range reported {
+		if _, p, exists := image.Partition(n.ID); exists && p.Shard == shard && p.Moved == n.Number {
+			listed[n.ID] = true
 		}
 	}
-	return count == listed.Partitions
+	return listed
 }

@@ -87,6 +87,13 @@ func supersedesSource(fence *catalog.Fence, best Survivor, survivors []Survivor)
 	})
 }
 
+// SourceIsFinal reports whether a fence's authoritative replica is among the survivors, and none of them supersedes it.
+func SourceIsFinal(fence *catalog.Fence, survivors []Survivor) bool {
+	isSource := func(r Survivor) bool { return r.Replica == fence.Source }
+	supersedes := func(r Survivor) bool { return !r.Lost && supersedesSource(fence, r, survivors) }
+	return slices.ContainsFunc(survivors, isSource) && !slices.ContainsFunc(survivors, supersedes)
+}
+
 // compareLogs orders replicas by their last entries, as a Raft election does.
 func compareLogs(a, b Survivor) int {
 	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))

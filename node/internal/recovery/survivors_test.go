@@ -70,3 +70,23 @@ func checkBestSurvivor() error {
 	}
 	return errors.Join(failed...)
 }
+
+func TestSourceIsFinal(t *testing.T) {
+	source := Survivor{Replica: 1, Term: 2, Index: 10}
+	older, newer := Survivor{Replica: 2, Term: 2, Index: 9}, Survivor{Replica: 3, Term: 3, Index: 4}
+	for name, c := range map[string]struct {
+		clean     bool
+		survivors []Survivor
+		want      bool
+	}{
+		"beside an older log":           {false, []Survivor{source, older}, true},
+		"beside a newer log":            {false, []Survivor{source, newer}, false},
+		"clean, beside a newer log":     {true, []Survivor{source, newer}, true},
+		"beside a log that is unusable": {false, []Survivor{source, {Replica: 3, Term: 3, Lost: true}}, true},
+		"without a response":            {true, []Survivor{older}, false},
+	} {
+		if got := SourceIsFinal(&catalog.Fence{Source: 1, Clean: c.clean}, c.survivors); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}

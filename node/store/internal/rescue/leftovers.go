@@ -72,12 +72,35 @@ func (s *Manager) leftoversOf(image *catalog.Image, local *shard.Shard) (ids []p
 	if s.Moves.HasStrays(image, local) && (!s.Moves.AllBrokersPresent(image) || len(s.Moves.UnreportedStrays(image)) > 0) {
 		return nil
 	}
+	departed := s.departedFrom(image, local.ID())
 	for id, place := range local.Places() {
-		if recovery.IsLeftover(image, local.ID(), reassign.CatalogID(id), place) && s.Node.MayKeep(image, id, place.Home) {
+		name := reassign.CatalogID(id)
+		unused := departed[name] || recovery.IsLeftover(image, local.ID(), name, place)
+		if unused && s.Node.MayKeep(image, id, place.Home) {
 			ids = append(ids, id)
 		}
 	}
 	return ids
+}
+
+// departedFrom returns the partitions that a recovered catalog lists in a fenced shard, but that its authoritative
+// replica lacks. They cannot be rescued, so the other replicas of them are leftovers, once no absent broker may have a
+// stray.
+func (s *Manager) departedFrom(image *catalog.Image, id uint64) map[catalog.PartitionID]bool {
+	listed, _ := image.Shard(id)
+	if !image.WasRecovered() || listed.Fence == nil || !s.Moves.AllBrokersPresent(image) {
+		return nil
+	}
+	source, reachable := s.Moves.SourceNode(id)
+	if !reachable || source == s.Self {
+		return nil
+	}
+	deadline := s.Peers.Deadline(proposalTimeout)
+	lacking, _ := s.Node.AskLacking(source, deadline) // the next search asks again
+	if len(lacking) == 0 || !recovery.SourceIsFinal(listed.Fence, s.AskSurvivors(id, image.Present(listed), deadline)) {
+		return nil
+	}
+	return recovery.StillListedIn(image, id, lacking)
 }
 
 // releaseLeftovers takes the next step toward dropping the given partitions of a shard.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"millrace/internal/base/level"
+	"millrace/node/aside"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/recovery"
@@ -20,7 +21,7 @@ func TestLeftoversAndVerdicts(t *testing.T) {
 	for name, run := range map[string]func(uint64) error{
 		"endless rescue": runEndlessRescue, "dead destination": runDeadDestination,
 		"vanished partition": runVanishedPartition, "excluded holder": runExcludedHolder,
-		"corrupt survivor": runCorruptSurvivor,
+		"corrupt survivor": runCorruptSurvivor, "missed departure": runMissedDeparture,
 	} {
 		for seed := range storetest.SeedCount(testing.Short(), 6, 1) {
 			if err := run(seed); err != nil {
@@ -83,6 +84,42 @@ func runEndlessRescue(seed uint64) error {
 		s.Cut(3)
 		s.Start(3)
 		s.ExpectCopy(3, partition.OffsetRange{Start: 1, End: 2}, "missed")
+	})
+}
+
+// runMissedDeparture loses the reassignment of a partition out of a fenced shard, and its new disk. The authoritative
+// replica has dropped the partition, so the only records left are those of a replica that missed the reassignment.
+func runMissedDeparture(seed uint64) error {
+	return storetest.RunStory(seed, level.Newest, func(s *storetest.Story) {
+		t := s.Create(1, 2, 3, 1)
+		gone := s.CreateBeside(t)
+		s.Write(t, "shared")
+		s.Write(gone, "old")
+		s.Host.Clock.Sleep(time.Second)
+		s.Cut(1)
+		s.Move(gone, 5)
+		s.Host.Clock.Sleep(2 * time.Second)
+		s.Cut(2, 3, 4, 5)
+		s.RecoverOn(1)
+		s.AwaitFenced(2, 3, 5)
+		s.Must(catalog.FenceShard{Shard: t.Partitions[0].Shard})
+		s.Start(2, 4)
+		s.Write(t, "rescued")
+		s.Host.Clock.Sleep(time.Minute)
+		s.Expect("the copies while a broker may return with the partition", func() any { return s.CopiesOf(1) }, "[]")
+		s.AcceptLosses(3, 5)
+		expectOldCopy := func() {
+			s.Await("broker 1 reports its copy", func() bool {
+				return slices.ContainsFunc(s.Sets[0].Keeper.AsideCopies(), func(c *aside.Copy) bool {
+					return c.Topic == gone.Name && slices.Equal(c.Missing, []partition.OffsetRange{{Start: 0, End: 1}})
+				})
+			})
+			expectVerdict(s, 1, gone, nil, recovery.Lost)
+		}
+		expectOldCopy()
+		s.Cut(1)
+		s.Start(1)
+		expectOldCopy()
 	})
 }
 
