@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"flag"
@@ -29,6 +30,7 @@ type dist struct {
 	out    string // where the results go
 	work   string // what they are made of, below out until the end
 	nfpm   string // the tool that makes packages
+	unit   string // the systemd unit of the packages, or empty
 	system string // the only operating system to build for, or empty
 	// onlyFixtures and onlyImage select what is made of a given binary.
 	onlyFixtures, onlyImage bool
@@ -42,6 +44,7 @@ func main() {
 	licencesTo := flag.String("licences", "", "only write the licences of the binary's modules into this file")
 	flag.StringVar(&d.out, "o", filepath.Join("build", "dist"), "directory for the results; its contents are replaced")
 	flag.StringVar(&d.nfpm, "nfpm", filepath.Join("build", "nfpm"), "the packager")
+	flag.StringVar(&d.unit, "unit", "", "the systemd unit of the deb and the rpm, instead of this release's")
 	flag.StringVar(&d.version, "version", release.Version, "number of the release")
 	flag.StringVar(&d.system, "system", "", "build only for linux, darwin or windows")
 	flag.BoolVar(&d.onlyFixtures, "fixtures", false, "with -binary: make the wheel, the npm package and the jar instead of the deb")
@@ -174,7 +177,7 @@ func (d *dist) stagePackage(p platform) error {
 	files := []source{
 		{d.binary(p), "millrace"},
 		{"cmd/dev/dist/files", "files"},
-		{"docs/deploy/millrace.service", "millrace.service"},
+		{cmp.Or(d.unit, "docs/deploy/millrace.service"), "millrace.service"},
 	}
 	for _, doc := range documents {
 		files = append(files, source{doc.from, filepath.Join("doc", doc.to)})
