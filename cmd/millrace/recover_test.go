@@ -31,9 +31,18 @@ func TestRecoverPartitions(t *testing.T) {
 	millrace("", "topic", "create", "loose", "--partitions", "10", "--replication-factor", "3", "--config", "unclean.leader.election.enable=true", one).want(t, 0,
 		"created topic loose with 10 partitions\n")
 	millrace("", "topic", "elect-leaders", "--unclean", one).want(t, 0, "every partition has a leader\n")
-	if r := millrace("1\n2\n3\n", "produce", "t", one); r.code != 0 {
-		t.Fatalf("%+v", r)
+	alter := func(flag, config string) {
+		if r := millrace("", "config", "alter", "topic", "t", flag, config, one); r.code != 0 {
+			t.Fatalf("%s %s: got %+v, want success", flag, config, r)
+		}
 	}
+	alter("--set", "min.insync.replicas=3") // so that the lost disks have records
+	for p := range 10 {
+		eventually(t, "all replicas have records", func() bool {
+			return millrace("1\n2\n3\n", "produce", "t", "--partition", fmt.Sprint(p), one).code == cli.ExitOK
+		})
+	}
+	alter("--delete", "min.insync.replicas")
 	millrace("", "recover", "partitions", one).wantError(t, cli.ExitUsage, "permanently lost brokers with --lost")
 	millrace("", "recover", "partitions", "--dry-run", one).want(t, 0, "every partition has enough replicas\n")
 	millrace("", "recover", "partitions", "--lost", "9", one).wantError(t, cli.ExitRefused, "there is no broker 9")
@@ -53,6 +62,11 @@ func TestRecoverPartitions(t *testing.T) {
 	r = millrace("", "recover", "partitions", "--lost", "2", one)
 	if r.code != cli.ExitTimeout || !strings.Contains(r.out, "waiting for broker 3, down but not declared lost") {
 		t.Fatalf("with one of two brokers named: got %+v, want partitions that wait for the other", r)
+	}
+	// Their last replica serves reads, and reports no truncation. That does not prove that it has all records.
+	r = millrace("", "recover", "show", filepath.Join(dir, "1"), one)
+	if r.code != cli.ExitInconclusive || !strings.Contains(r.out, "without a leader, and not compared: t-") {
+		t.Errorf("with partitions that are offline: got %+v, want them listed as not compared", r)
 	}
 	r = millrace("", "recover", "partitions", "--lost", "3", "--dry-run", one)
 	if !strings.Contains(r.out, "brokers 2 and 3 lost\n") || strings.Contains(r.out, "waiting for") {

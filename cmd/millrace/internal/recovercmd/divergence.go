@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -64,7 +65,10 @@ func compareLostDirectory(
 		}
 		return len(p.Epochs) == 0
 	})
-	only, unknown := []lostRecords{}, []string{}
+	d := &divergence{
+		Broker: broker, Deleted: deleted, Partitions: len(left), Records: []lostRecords{}, Unknown: []string{},
+	}
+	var leaderless []*offline.Partition
 	if len(left) > 0 {
 		responses, err := k.Admin.OffsetForLeaderEpoch(ctx, ask)
 		// The partitions whose requests have failed have no response, and are listed as unknown.
@@ -75,15 +79,44 @@ func compareLostDirectory(
 		for i := range left {
 			p := &left[i]
 			a, ok := responses[p.Name][p.Index]
-			if !ok || a.Err != nil {
-				unknown = append(unknown, admin.TopicPartition{Topic: p.Name, Partition: p.Index}.String())
-			} else if from := p.Parted(a.LeaderEpoch, a.EndOffset); from < p.End {
-				only = append(only, lostRecords{p.Name, p.Index, from, p.End - 1})
+			// A replica that serves reads for a missing leader gives an epoch no end, whatever it has.
+			if !ok || a.Err != nil || a.EndOffset == math.MaxInt64 {
+				leaderless = append(leaderless, p)
+			} else {
+				d.addRecords(p, p.Parted(a.LeaderEpoch, a.EndOffset))
 			}
 		}
 	}
-	slices.SortFunc(only, func(a, b lostRecords) int {
+	if len(leaderless) > 0 {
+		judged, _ := k.Verdicts(ctx, adminapi.VerdictRequest{}) // without verdicts, all are listed as unknown
+		d.addLeaderless(leaderless, judged.Verdicts)
+	}
+	slices.SortFunc(d.Records, func(a, b lostRecords) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	return &divergence{Broker: broker, Deleted: deleted, Records: only, Unknown: unknown, Partitions: len(left)}, nil
+	return d, nil
+}
+
+// addRecords lists a partition's records from an offset on, if it has any.
+func (d *divergence) addRecords(p *offline.Partition, from int64) {
+	if from < p.End {
+		d.Records = append(d.Records, lostRecords{p.Name, p.Index, from, p.End - 1})
+	}
+}
+
+// addLeaderless lists all records of the partitions that the cluster has lost, and the other partitions as unknown.
+func (d *divergence) addLeaderless(all []*offline.Partition, verdicts []adminapi.Verdict) {
+	lost := map[string]bool{}
+	for _, v := range verdicts {
+		for _, name := range v.Partitions {
+			lost[name] = v.State == adminapi.StateLost
+		}
+	}
+	for _, p := range all {
+		if name := (admin.TopicPartition{Topic: p.Name, Partition: p.Index}).String(); lost[name] {
+			d.addRecords(p, p.Start)
+		} else {
+			d.Unknown = append(d.Unknown, name)
+		}
+	}
 }

@@ -88,6 +88,9 @@ func printDivergence(s *cli.Session, d *divergence) error {
 	}
 	fmt.Fprintf(s.Out, "the directory of broker %d has %s of the cluster, %d of them with records that the cluster lacks\n",
 		d.Broker, human.Count(d.Partitions, "partition"), len(d.Records))
+	if d.Deleted > 0 {
+		fmt.Fprintf(s.Out, "it also has %s of topics that the cluster lacks\n", human.Count(d.Deleted, "partition"))
+	}
 	if len(d.Unknown) > 0 {
 		fmt.Fprintf(s.Out, "without a leader, and not compared: %s\n", strings.Join(d.Unknown, ", "))
 	}
