@@ -28,6 +28,8 @@ type merger struct {
 	settled int64
 	// skipped has the files that could not be merged since the last full search.
 	skipped map[string]bool
+	// retryAfter is the last pause before an upsert table's skipped files were tried again, or 0.
+	retryAfter time.Duration
 	// damage is why the file damaged could not be read. It stays until that file is read, or has left the table.
 	damaged string
 	damage  error

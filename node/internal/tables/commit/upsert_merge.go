@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
@@ -15,10 +16,17 @@ import (
 // maxMergeInputs ends the search for further partitions that share a merge's commit.
 const maxMergeInputs = 4 * maxMergeFiles
 
+// firstRetry is the shortest pause before an unreadable file is tried again. A store can miss an object for a moment.
+const firstRetry = 10 * time.Second
+
 // mergeUpserts is merge for an upsert table. It drops deleted rows, and takes several partitions in one commit.
 func (t *Table) mergeUpserts(s *State, memory int64, work *Work) error {
 	if now := t.env.Host.Clock.Now(); now >= t.merger.fullSearch {
+		last := t.merger
 		t.merger = merger{fullSearch: now.Add(fullSearchInterval)}
+		if last.damage != nil {
+			t.merger.retryAfter = last.retryAfter
+		}
 	}
 	if t.merger.settled == s.Metadata.CurrentSnapshotID {
 		return nil
@@ -41,7 +49,8 @@ func (t *Table) mergeUpserts(s *State, memory int64, work *Work) error {
 	return nil
 }
 
-// skipUnreadable keeps one bad file from stopping all other merges.
+// skipUnreadable keeps one bad file from stopping all other merges. A bad delete file still stops those of its
+// partition, so the file is tried again after pauses that double.
 func (t *Table) skipUnreadable(err error) {
 	bad, found := errors.AsType[*unreadableError](err)
 	if !found {
@@ -53,6 +62,8 @@ func (t *Table) skipUnreadable(err error) {
 	t.merger.skipped[bad.path] = true
 	if !errors.Is(err, errMergeMemory) {
 		t.merger.damage = fmt.Errorf("a merge could not read a file, so queries may fail or be wrong: %w", err)
+		t.merger.retryAfter = min(max(2*t.merger.retryAfter, firstRetry), fullSearchInterval)
+		t.merger.fullSearch = t.env.Host.Clock.Now().Add(t.merger.retryAfter)
 	}
 }
 

@@ -2,10 +2,12 @@ package commit
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"millrace/internal/backend/parquetfile"
 	"millrace/internal/table/iceberg"
@@ -141,6 +143,39 @@ func TestUpsertsFollowTheModel(t *testing.T) {
 		f.want("rows in the summary", s.Totals().Rows, len(f.model))
 		f.want("reserved memory", c.cacheBytes-f.free, f.caches[0].Bytes()+f.caches[1].Bytes())
 	}
+}
+
+// TestUpsertMergeRetriesAMissingFile lets the store miss a delete file, which stops the merges of its partition.
+func TestUpsertMergeRetriesAMissingFile(t *testing.T) {
+	f := newUpsertFixture(t, 1<<20)
+	for range 2 * fanIn {
+		f.upsert(0, 1, 2)
+	}
+	jobs := Maintenance{Merge: true, MergeMemory: 16 << 20}
+	healthy := f.bucket.after
+	f.bucket.after = func(downloaded []byte) error {
+		if bytes.HasPrefix(downloaded, []byte("PAR1")) {
+			return host.ErrNotExist
+		}
+		return nil
+	}
+	for _, pause := range []time.Duration{firstRetry, 2 * firstRetry} {
+		work, err := Work{More: true}, error(nil)
+		for work.More { // other jobs may commit first
+			work, err = f.table.Maintain(f.load(), jobs)
+		}
+		if !errors.Is(err, host.ErrNotExist) {
+			t.Fatalf("before the pause of %v: got %v from a merge, want %v", pause, err, host.ErrNotExist)
+		}
+		f.clock.Sleep(pause - time.Second)
+		f.want("files merged during the pause", f.maintain(jobs).Merged, 0)
+		f.clock.Sleep(time.Second)
+	}
+	f.bucket.after = healthy
+	if merged := f.maintain(jobs).Merged; merged == 0 || f.table.Damage() != nil {
+		t.Errorf("got %d merged files and the damage %v, want a merge and no damage", merged, f.table.Damage())
+	}
+	f.checkModel()
 }
 
 func TestUpsertReadsLittleOfALargeTable(t *testing.T) {
