@@ -34,6 +34,8 @@ type sharedCluster struct {
 	outages
 	namespace adminapi.Namespace
 	greedy    []*outagePartition
+	// idle are the greedy team's other topics. They have two replicas and no records.
+	idle []string
 	// A record adds to mayHold when it is sent, unless it is refused, and to holds when it is acknowledged. Both count
 	// all replicas, so the size of the greedy namespace lies between them.
 	holds, mayHold int64
@@ -106,6 +108,7 @@ func (x *sharedCluster) createConcurrently() {
 				_, err := c.MakeTopic(name, 1, false)
 				if err == nil || client.IsCode(err, wire.ErrTopicAlreadyExists) {
 					created++
+					x.idle = append(x.idle, name)
 					return nil
 				}
 				return mustRefuse(err, wire.ErrPolicyViolation)
@@ -186,7 +189,34 @@ func (x *sharedCluster) free() {
 		}
 	}
 	freed := x.t.world.Now()
-	x.within(2*overshootTime, checks.O19, func() error { return differs("it has resumed", x.accepted > freed, true) })
+	resumed := func() error { return differs("it has resumed", x.accepted > freed, true) }
+	unmeasured := false
+	x.within(2*overshootTime, checks.O19, func() error {
+		if late := x.t.world.Now()-freed > 2*overshootTime; late && resumed() != nil {
+			if unmeasured = x.t.exempt(checks.ExemptUnmeasuredPartition, x.hasOfflineTopic()); unmeasured {
+				return nil
+			}
+		}
+		return resumed()
+	})
+	if unmeasured {
+		for _, id := range filter(x.ids, x.absent) {
+			x.bringBack(id)
+		}
+		x.settle()
+		x.within(2*overshootTime, checks.O19, resumed)
+	}
+}
+
+// hasOfflineTopic reports whether an idle topic has no leader, because its only eligible replica is absent.
+func (x *sharedCluster) hasOfflineTopic() bool {
+	c := x.connect(2 * time.Second)
+	defer c.Close()
+	return slices.ContainsFunc(x.idle, func(name string) bool {
+		_ = c.Refresh(name) // a partition without a leader has an error
+		t := c.Topic(name)
+		return t != nil && len(t.Partitions) > 0 && (t.Partitions[0].Leader < 0 || len(t.Partitions[0].InSync) == 0)
+	})
 }
 
 // storeIdempotently writes a batch of an idempotent producer. It returns an attempt that succeeds if the retry of that

@@ -29,6 +29,9 @@ var (
 	ExemptGapWithoutIdempotence = forgive("gap-without-idempotence", O15,
 		"After an election or an error other than overload, the batches of a connection may have a gap.",
 		limit("exactly-once.md", "no duplicates or reordering from a producer's retries"))
+	ExemptUnmeasuredPartition = forgive("unmeasured-partition", O19,
+		"A full namespace with a partition without a leader must resume only once the absent brokers have returned.",
+		limit("sharing-a-cluster.md", "a new controller cannot measure a partition without a leader"))
 	AvoidRandomBucketTest = avoid("random-bucket-test",
 		"Random requests leave out remote.test, which deletes its object without the decision that B7 requires.",
 		notModelled)
