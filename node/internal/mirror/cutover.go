@@ -153,10 +153,10 @@ func (f *failover) preparePromotion(names []string) error {
 }
 
 // poll repeats a check until it passes, for at most stepLimit.
-func (f *failover) poll(check func() error) error {
-	for deadline := f.now().Add(stepLimit); ; {
+func (s *syncer) poll(check func() error) error {
+	for deadline := s.now().Add(stepLimit); ; {
 		err := check()
-		if err == nil || f.now() >= deadline || !f.tasks.Tasks().Sleep(forwardTick) {
+		if err == nil || s.now() >= deadline || !s.tasks.Tasks().Sleep(forwardTick) {
 			return err
 		}
 	}
@@ -182,15 +182,19 @@ func (f *failover) awaitFenceACLs() error {
 	if f.lift == nil || f.result.Fenced {
 		return nil
 	}
-	names := f.link.Attempt.Topics
-	return f.poll(func() error {
-		for _, broker := range f.at.Brokers {
-			entries, _, err := f.client.ACLsAt(broker)
+	return f.awaitACLs(f.at.Brokers, f.link.Attempt.Topics, "the fence", f.lacksFenceACL)
+}
+
+// awaitACLs waits until a change of the topics' ACLs is pending on none of the source's brokers.
+func (s *syncer) awaitACLs(brokers, topics []string, change string, pending func([]access.Entry, string) bool) error {
+	return s.poll(func() error {
+		for _, broker := range brokers {
+			entries, _, err := s.client.ACLsAt(broker)
 			if err != nil {
 				return err
 			}
-			if slices.ContainsFunc(names, func(name string) bool { return f.lacksFenceACL(entries, name) }) {
-				return fmt.Errorf("the fence has not reached the source's broker at %s", broker)
+			if slices.ContainsFunc(topics, func(name string) bool { return pending(entries, name) }) {
+				return fmt.Errorf("%s has not reached the source's broker at %s", change, broker)
 			}
 		}
 		return nil

@@ -53,10 +53,20 @@ func (s *syncer) recordFenceACLs(topics []string) error {
 	return s.renewLink()
 }
 
-// allowWrites removes fence ACLs from the source, and then from the record.
+// allowWrites removes fence ACLs from the source, and then from the record. Kafka's brokers apply that after the
+// response, and a round that read a fence without its record would copy it, and so deny all writes here.
 func (s *syncer) allowWrites(topics []string) error {
 	if err := s.client.AllowWrites(topics); err != nil {
 		return err
+	}
+	at, err := s.client.Metadata([]string{})
+	if err == nil {
+		err = s.awaitACLs(at.Brokers, topics, "the end of the fence", hasFenceACL)
+	}
+	if err != nil { // forgetLiftedFences updates the record later
+		s.broker.Host.Log.Info("a mirror's source has not confirmed that its fence is lifted",
+			"mirror", s.link.Name, "error", err)
+		return nil
 	}
 	return s.editFences(func(since map[string]int64) {
 		for _, name := range topics {
