@@ -1,7 +1,7 @@
 # Three brokers without TLS; the Helm chart (docs/deploy/kubernetes.md) also scales and secures the cluster.
 # For clients inside the Kubernetes cluster. The image is not published; `make dist` writes it as an archive.
 # Push it to your registry and change the image name below:
-#   skopeo copy oci-archive:build/dist/millrace-0.8.0-linux-amd64-image.tar docker://registry.example/millrace:0.8.0
+#   skopeo copy oci-archive:build/dist/millrace-0.9.0-linux-amd64-image.tar docker://registry.example/millrace:0.9.0
 # Or import it on the nodes (`ctr -n k8s.io images import FILE`, `kind load image-archive FILE`) and keep the name.
 # Then create the secret and the brokers:
 #   kubectl create secret generic millrace-peers --from-literal=secret="$(head -c 32 /dev/urandom | base64)"
@@ -54,7 +54,7 @@ spec:
             - {labelSelector: {matchLabels: {app: millrace}}, topologyKey: kubernetes.io/hostname}
       containers:
         - name: broker
-          image: millrace:0.8.0
+          image: millrace:0.9.0
           imagePullPolicy: IfNotPresent
           env:
             - {name: ORDINAL, valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}}

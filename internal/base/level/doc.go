@@ -15,7 +15,7 @@
 // Code that writes a format of a later level, or offers a feature that older releases do not support, checks
 // the level first:
 //
-//	if set.Level() < level.Thirteen { ... the level 12 format, or an error that says how to finish the upgrade ... }
+//	if set.Level() < level.Fourteen { ... the level 13 format, or an error that says how to finish the upgrade ... }
 //
 // Readers accept both formats. A pure state machine checks its image (catalog.Image.Level). levels.go lists
 // the features of each level, which are shown to operators while an upgrade is unfinished.

@@ -20,10 +20,11 @@ const (
 	Eleven   Level = 11
 	Twelve   Level = 12
 	Thirteen Level = 13
+	Fourteen Level = 14
 	// Newest is the highest level that this release can write.
-	Newest = Thirteen
+	Newest = Fourteen
 	// Oldest is the lowest level at which this release runs. The data of a lower one is migrated at the start.
-	Oldest = Twelve
+	Oldest = Thirteen
 )
 
 // OldestRelease is the release whose highest level is Oldest. It is the last that runs at every lower level.
@@ -133,6 +134,9 @@ var brings = [Newest + 1][]string{
 		"in tables: gaps from compaction, and the acknowledgement of rows that lack large values",
 		"a record of whether a permanently deleted schema had aliases",
 		"namespaces, with budgets and limits for their topics",
+	},
+	Fourteen: {
+		"concurrent requests of the old AlterConfigs API that leave one set of configs",
 	},
 }
 
