@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
@@ -26,7 +27,11 @@ const (
 	Key     = "bm90LWEtc2VjcmV0"
 )
 
-// Server is a running emulator with the container logs.
+// sasVersion is a version of the API that the emulator knows.
+const sasVersion = "2023-11-03"
+
+// Server is a running emulator with the container logs. Like an account, it rejects a version of the API that it does
+// not know.
 type Server struct {
 	*broker.Broker
 	// Endpoint is the value of the URL parameter endpoint.
@@ -48,9 +53,8 @@ func Start(ctx context.Context, dir string) (*Server, error) {
 		return nil, err
 	}
 	host, port, _ := net.SplitHostPort(free[0])
-	// The readers' SDKs ask for newer versions of the API than the emulator knows.
 	line := fmt.Sprintf("env AZURITE_ACCOUNTS=%s:%s %s/node_modules/.bin/azurite-blob --blobHost %s --blobPort %s "+
-		"--inMemoryPersistence --disableTelemetry --skipApiVersionCheck", Account, Key, home, host, port)
+		"--inMemoryPersistence --disableTelemetry", Account, Key, home, host, port)
 	s := &Server{Broker: broker.Command("azurite", line, dir, free[0]), Endpoint: "http://" + free[0] + "/" + Account}
 	if err := s.Start(ctx); err != nil {
 		return nil, err
@@ -69,14 +73,35 @@ func (s *Server) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	client, err := container.NewClientWithSharedKeyCredential(s.Endpoint+"/logs", key, nil)
+	expiry := time.Now().UTC().Add(24 * time.Hour)
+	if err := s.createContainer(ctx, key, expiry); err != nil {
+		return fmt.Errorf("creating the container: %w", err)
+	}
+	access := sas.BlobSignatureValues{Version: sasVersion, ContainerName: "logs", Permissions: "rwdl", ExpiryTime: expiry}
+	signed, err := access.SignWithSharedKey(key)
+	s.SAS = signed.Encode()
+	return err
+}
+
+// createContainer does without the SDK's client, which asks for a newer version of the API than the emulator may know.
+func (s *Server) createContainer(ctx context.Context, key *container.SharedKeyCredential, expiry time.Time) error {
+	access := sas.AccountSignatureValues{Version: sasVersion, ResourceTypes: "c", Permissions: "c", ExpiryTime: expiry}
+	signed, err := access.SignWithSharedKey(key)
 	if err != nil {
 		return err
 	}
-	if _, err := client.Create(ctx, nil); err != nil {
-		return fmt.Errorf("creating the container: %w", err)
+	address := s.Endpoint + "/logs?restype=container&" + signed.Encode()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPut, address, http.NoBody)
+	if err != nil {
+		return err
 	}
-	signed, err := sas.BlobSignatureValues{ContainerName: "logs", Permissions: "rwdl", ExpiryTime: time.Now().UTC().Add(24 * time.Hour)}.SignWithSharedKey(key)
-	s.SAS = signed.Encode()
-	return err
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusCreated {
+		return errors.New(response.Status)
+	}
+	return nil
 }

@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -98,6 +100,34 @@ func TestCreateAndLoad(t *testing.T) {
 	}
 	if got, err := c.Load(orders, time.Minute); err != nil || got.Metadata.UUID != "uuid" || got.MetadataLocation != "s3://b/t/1.json" {
 		t.Errorf("got %+v, %v, want the table", got, err)
+	}
+}
+
+// A catalog's version of the API is in the path. No header may ask for a later one, or for an optional feature.
+func TestAPIVersion(t *testing.T) {
+	var got []string
+	c := serve(t, Config{}, func(w http.ResponseWriter, r *http.Request) {
+		got = append(got, fmt.Sprint(r.Method, " ", r.RequestURI, " ", slices.Sorted(maps.Keys(r.Header))))
+		if strings.HasSuffix(r.URL.Path, "/config") {
+			io.WriteString(w, discovery.body)
+			return
+		}
+		io.WriteString(w, tableJSON(t))
+	})
+	_, created := c.Create(orders, definition, time.Minute)
+	_, loaded := c.Load(orders, time.Minute)
+	_, committed := c.Commit(orders, iceberg.Commit{}, time.Minute)
+	const get = " [Accept Accept-Encoding Content-Type User-Agent]"
+	const post = " [Accept Accept-Encoding Content-Length Content-Type User-Agent]"
+	want := []string{
+		"GET /v1/config" + get,
+		"GET /v1/namespaces/a%1Fb" + get,
+		"POST /v1/namespaces/a%1Fb/tables" + post,
+		"GET /v1/namespaces/a%1Fb/tables/orders.eu" + get,
+		"POST /v1/namespaces/a%1Fb/tables/orders.eu" + post,
+	}
+	if err := errors.Join(created, loaded, committed); err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q and %v, want %q", got, err, want)
 	}
 }
 

@@ -3,6 +3,7 @@
 package objectstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,10 @@ import (
 
 	"millrace/node/host"
 )
+
+// azureAPIVersion is the default version of the Blob API. The SDK's own is its newest, which Azure enables on accounts
+// only months later. This one has everything that the driver uses.
+const azureAPIVersion = "2023-11-03"
 
 // maxAzureDocument limits the responses that the SDK reads into memory. It is enough for a page of the longest names.
 const maxAzureDocument = 16 << 20
@@ -78,9 +83,7 @@ func (b *azureBucket) client(c azureCredentials) (*container.Client, error) {
 	o := &container.ClientOptions{}
 	o.Transport = progressClient{azureSender{b.transport, c}}
 	o.Retry.MaxRetries = -1
-	if version := b.parameters.Get("api-version"); version != "" {
-		o.PerCallPolicies = []policy.Policy{apiVersion(version)}
-	}
+	o.PerCallPolicies = []policy.Policy{apiVersion(cmp.Or(b.parameters.Get("api-version"), azureAPIVersion))}
 	if c.key == "" {
 		return container.NewClientWithNoCredential(b.endpoint+"/"+b.name, o)
 	}

@@ -20,7 +20,8 @@ import (
 // staticLifetime stands for the lifetime of keys that do not expire.
 const staticLifetime = 100 * 365 * 24 * time.Hour
 
-// awsKeys renews the keys of one credential chain early. The SDK renews most roles only after their expiry.
+// awsKeys renews the keys of one credential chain in the background. The SDK renews a role early too, but a request
+// waits for that. After one failure it also returns the old keys, even expired ones, for at least 60 s without an error.
 type awsKeys struct {
 	current  renewed[aws.Credentials]
 	provider aws.CredentialsProvider
@@ -50,7 +51,9 @@ func (k *awsKeys) Retrieve(ctx context.Context) (aws.Credentials, error) {
 }
 
 func (k *awsKeys) fetch(ctx context.Context) (aws.Credentials, time.Time, error) {
-	if !k.ofInstance { // the SDK renews that role early, and needs its cached keys to extend them during an outage
+	// Without cached keys, the SDK asks the issuer at once and returns its error. An instance's keys stay cached, because
+	// AWS accepts them beyond their expiry during an outage of the metadata service.
+	if !k.ofInstance {
 		k.clearCache()
 	}
 	keys, err := k.provider.Retrieve(ctx)
