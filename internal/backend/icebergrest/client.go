@@ -162,20 +162,24 @@ func (c *Client) discover(ctx context.Context) (*paths, error) {
 	if c.config.Warehouse != "" {
 		query = "?warehouse=" + url.QueryEscape(c.config.Warehouse)
 	}
-	var response struct {
-		// Both values arrive escaped.
-		Defaults, Overrides struct {
-			Prefix    string
-			Separator string `json:"namespace-separator"`
-		}
+	// Both values arrive escaped.
+	type properties struct {
+		Prefix    string
+		Separator string `json:"namespace-separator"`
 	}
+	var response struct{ Defaults, Overrides *properties }
 	if err := c.call(ctx, base+"/config"+query, nil, &response); err != nil {
 		return nil, err
 	}
-	if prefix := strings.Trim(cmp.Or(response.Overrides.Prefix, response.Defaults.Prefix), "/"); prefix != "" {
+	// Any other JSON, such as a gateway's, would mean no prefix, and the catalog has no tables without its prefix.
+	if response.Defaults == nil && response.Overrides == nil {
+		return nil, errors.New("the response has neither defaults nor overrides")
+	}
+	defaults, overrides := cmp.Or(response.Defaults, &properties{}), cmp.Or(response.Overrides, &properties{})
+	if prefix := strings.Trim(cmp.Or(overrides.Prefix, defaults.Prefix), "/"); prefix != "" {
 		base += "/" + prefix
 	}
-	p := &paths{base + "/namespaces", cmp.Or(response.Overrides.Separator, response.Defaults.Separator, "%1F")}
+	p := &paths{base + "/namespaces", cmp.Or(overrides.Separator, defaults.Separator, "%1F")}
 	c.paths.Store(p)
 	return p, nil
 }

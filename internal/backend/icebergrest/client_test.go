@@ -21,7 +21,7 @@ import (
 
 var (
 	orders     = iceberg.Identifier{Namespace: "a.b", Name: "orders.eu"}
-	discovery  = step{"GET /v1/config", 200, `{}`}
+	discovery  = step{"GET /v1/config", 200, `{"defaults":{},"overrides":{}}`}
 	definition = iceberg.Definition{Location: "s3://b/t"}
 )
 
@@ -151,11 +151,26 @@ func TestCommitIsSentOnce(t *testing.T) {
 	}
 }
 
+func TestConfigurationNeedsEvidence(t *testing.T) {
+	for _, body := range []string{"", "null", "{}", `{"status":"maintenance"}`, "<html>"} {
+		c := scripted(t, Config{},
+			step{"GET /v1/config", 200, body},
+			step{"GET /v1/config", 200, `{"overrides":{"prefix":"lake"}}`},
+			step{"GET /v1/lake/namespaces/", 200, tableJSON(t)})
+		if _, err := c.Load(orders, time.Minute); err == nil || errors.Is(err, iceberg.ErrNotFound) {
+			t.Errorf("%q: got %v, want an error that says nothing about the table", body, err)
+		}
+		if _, err := c.Load(orders, time.Minute); err != nil {
+			t.Errorf("after %q: got %v, want the table", body, err)
+		}
+	}
+}
+
 func TestOAuth(t *testing.T) {
 	const grant = "POST /v1/oauth/tokens |client_id=id&client_secret=s3%26cret&grant_type=client_credentials&scope=catalog"
 	c := scripted(t, Config{Auth: "oauth", ClientID: "id", ClientSecret: "s3&cret"},
 		step{grant, 200, `{"access_token":"first","expires_in":0}`},
-		step{"/config |Bearer first", 200, `{}`},
+		step{"/config |Bearer first", 200, discovery.body},
 		step{grant, 200, `{"access_token":"second","expires_in":"3000"}`},
 		step{"Bearer second", 200, tableJSON(t)},
 		step{"Bearer second", 401, "second is revoked\x1b"},

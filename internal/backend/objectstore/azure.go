@@ -152,7 +152,7 @@ func (b *azureBucket) Get(name string, position int64, into []byte, deadline hos
 			return err
 		}
 		defer a.Body.Close()
-		n, err = readRangeBody(response.StatusCode, a.Body, position, into)
+		n, err = readRangeBody(response, a.Body, position, into)
 		return err
 	})
 	if e, ok := errors.AsType[*storeError](err); ok && e.status == http.StatusRequestedRangeNotSatisfiable {

@@ -5,7 +5,6 @@ package objectstore
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
@@ -16,8 +15,6 @@ import (
 
 // azurePageSize is S3's.
 const azurePageSize int32 = 1000
-
-var errAzureListing = errors.New("the response is not a complete listing")
 
 func (b *azureBucket) List(prefix, after string, deadline host.Instant) ([]host.Object, error) {
 	return b.sortedListing(b, prefix, after, deadline)
@@ -38,7 +35,7 @@ func (b *azureBucket) ListPage(q bucketio.Query, deadline host.Instant) (page bu
 			return err
 		}
 		if a.Segment == nil { // the SDK accepts any XML, such as a proxy's page
-			return errAzureListing
+			return errIncompleteListing
 		}
 		if q.Readable {
 			a.Segment.BlobItems = slices.DeleteFunc(a.Segment.BlobItems, isArchivedBlob)
@@ -65,13 +62,13 @@ func blobsOf(items []*container.BlobItem) (objects []host.Object, _ error) {
 	for _, item := range items {
 		p := item.Properties
 		if item.Name == nil || p == nil {
-			return nil, errAzureListing
+			return nil, errIncompleteListing
 		}
 		if p.ResourceType != nil && *p.ResourceType == "directory" {
 			continue
 		}
 		if p.ContentLength == nil {
-			return nil, errAzureListing
+			return nil, errIncompleteListing
 		}
 		objects = append(objects, host.Object{Name: *item.Name, Size: *p.ContentLength})
 	}

@@ -123,6 +123,9 @@ func (s azureSender) Do(r *http.Request) (*http.Response, error) {
 	}
 	if response.StatusCode >= http.StatusMultipleChoices {
 		defer response.Body.Close()
+		if err := checkOrigin(r.Method, response); err != nil {
+			return nil, err
+		}
 		return nil, parseAzureError(response, s.credentials)
 	}
 	response.Request = r

@@ -9,5 +9,8 @@
 // Google Cloud Storage is reached by its XML API with a bearer token (decision 64). A request is repeated only once,
 // with a new token after the old one was rejected.
 //
+// A successful status alone is no evidence, because a gateway's page has one too. A listing, a download and the
+// confirmation of a write must each have the form that a store gives it.
+//
 // Open, Get and List never write.
 package objectstore

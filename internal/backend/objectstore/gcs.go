@@ -112,7 +112,7 @@ func (b *gcsBucket) Get(name string, position int64, into []byte, deadline host.
 	q := b.objectRequest(http.MethodGet, name, "storage.objects.get")
 	q.header.Set("Range", rangeHeader(position, into))
 	q.read = func(r *http.Response) (err error) {
-		n, err = readRangeBody(r.StatusCode, r.Body, position, into)
+		n, err = readRangeBody(r, r.Body, position, into)
 		return err
 	}
 	err = b.do(q, deadline)
@@ -139,26 +139,32 @@ func (b *gcsBucket) ListPage(page bucketio.Query, deadline host.Instant) (bucket
 		XMLName  xml.Name `xml:"ListBucketResult"`
 		Contents []struct {
 			Key  string
-			Size int64
+			Size *int64
 		}
-		IsTruncated           bool
+		IsTruncated           *bool
 		NextContinuationToken string
 	}
 	q := gcsRequest{method: http.MethodGet, path: "/" + b.name, query: query, permission: "storage.objects.list"}
 	q.read = func(r *http.Response) error {
 		if err := xml.NewDecoder(io.LimitReader(r.Body, maxGCSPage)).Decode(&result); err != nil {
-			return fmt.Errorf("the response is not a complete listing: %.200s", err.Error())
+			return fmt.Errorf("%w: %.200s", errIncompleteListing, err.Error())
 		}
 		return nil
 	}
 	if err := b.do(q, deadline); err != nil {
 		return bucketio.Page{}, err
 	}
+	if result.IsTruncated == nil {
+		return bucketio.Page{}, errIncompleteListing
+	}
 	var objects []host.Object
 	for _, o := range result.Contents {
-		objects = append(objects, host.Object{Name: o.Key, Size: o.Size})
+		if o.Key == "" || o.Size == nil {
+			return bucketio.Page{}, errIncompleteListing
+		}
+		objects = append(objects, host.Object{Name: o.Key, Size: *o.Size})
 	}
-	return newPage(b.prefix, objects, result.IsTruncated, result.NextContinuationToken)
+	return newPage(b.prefix, objects, *result.IsTruncated, result.NextContinuationToken)
 }
 
 func (b *gcsBucket) Delete(name string, deadline host.Instant) error {

@@ -12,6 +12,9 @@ import (
 // maxSortedObjects limits the result of sortedListing, and so its memory.
 const maxSortedObjects = 50_000
 
+// errIncompleteListing is for a response that lacks a part which every listing has. It must not count as an empty one.
+var errIncompleteListing = errors.New("the response is not a complete listing")
+
 // newPage converts a response, whose names begin with root, the prefix of the bucket's URL.
 func newPage(root string, objects []host.Object, truncated bool, next string) (page bucketio.Page, _ error) {
 	if truncated && next == "" {

@@ -43,6 +43,7 @@ func (s slowStore) Do(r *http.Request) (*http.Response, error) {
 	}
 	response := &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: http.NoBody}
 	if r.Method == http.MethodGet {
+		response.StatusCode = http.StatusPartialContent
 		response.Body = io.NopCloser(slowBody{r.Context()})
 	}
 	return response, nil

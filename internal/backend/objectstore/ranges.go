@@ -16,8 +16,13 @@ func rangeHeader(position int64, into []byte) string {
 
 // readRangeBody reads the successful response to a rangeHeader. Unlike io.ReadFull, it distinguishes the end of the
 // object from a broken connection.
-func readRangeBody(status int, body io.Reader, position int64, into []byte) (n int, err error) {
-	if position > 0 && status != http.StatusPartialContent {
+func readRangeBody(r *http.Response, body io.Reader, position int64, into []byte) (n int, err error) {
+	// Some servers send a range with the status 200.
+	partial := r.StatusCode == http.StatusPartialContent || r.Header.Get("Content-Range") != ""
+	if isWebPage(r.Header) || (!partial && !describesObject(r.Header)) {
+		return 0, errForeignResponse
+	}
+	if position > 0 && !partial {
 		return 0, errors.New("the store, or a proxy, ignores the range of a download")
 	}
 	for n < len(into) && err == nil {
@@ -25,8 +30,11 @@ func readRangeBody(status int, body io.Reader, position int64, into []byte) (n i
 		read, err = body.Read(into[n:])
 		n += read
 	}
-	if errors.Is(err, io.EOF) {
-		return n, nil
+	switch {
+	case !errors.Is(err, io.EOF):
+		return n, err
+	case n == 0 && !describesObject(r.Header): // some stores respond with an empty range at an object's end
+		return 0, errForeignResponse
 	}
-	return n, err
+	return n, nil
 }

@@ -9,7 +9,13 @@ import (
 
 func TestWrongDownloadsFail(t *testing.T) {
 	for name, h := range map[string]http.HandlerFunc{
-		"an ignored range": func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(digits) },
+		"an ignored range": func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("ETag", `"1"`)
+			_, _ = w.Write(digits)
+		},
+		"a range without bytes": func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(http.StatusPartialContent)
+		},
 		"a broken chunked response": func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(http.StatusPartialContent)
 			_, _ = w.Write(digits[2:4])

@@ -104,6 +104,9 @@ func (b *s3Bucket) do(action string, deadline host.Instant, request func(context
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return fmt.Errorf("the object store is unreachable: %w", failed.Err)
 	}
+	if errors.Is(err, errForeignResponse) {
+		return errForeignResponse
+	}
 	response := parseError(err, keys)
 	if response == nil {
 		return err
@@ -127,11 +130,8 @@ func (b *s3Bucket) Get(name string, position int64, into []byte, deadline host.I
 			return err
 		}
 		defer a.Body.Close()
-		status := awsmiddleware.GetRawResponse(a.ResultMetadata).(*smithyhttp.Response).StatusCode
-		if a.ContentRange != nil { // some servers send a range with the status 200
-			status = http.StatusPartialContent
-		}
-		n, err = readRangeBody(status, a.Body, position, into)
+		response := awsmiddleware.GetRawResponse(a.ResultMetadata).(*smithyhttp.Response)
+		n, err = readRangeBody(response.Response, a.Body, position, into)
 		return err
 	})
 	if e, ok := errors.AsType[*storeError](err); ok && e.status == http.StatusRequestedRangeNotSatisfiable {
@@ -171,16 +171,22 @@ func (b *s3Bucket) ListPage(q bucketio.Query, deadline host.Instant) (bucketio.P
 	if err != nil {
 		return bucketio.Page{}, err
 	}
+	if a.IsTruncated == nil { // the SDK accepts any XML, such as a proxy's page, and an empty body
+		return bucketio.Page{}, errIncompleteListing
+	}
 	var objects []host.Object
 	for _, o := range a.Contents {
+		if o.Key == nil || o.Size == nil {
+			return bucketio.Page{}, errIncompleteListing
+		}
 		archived := o.StorageClass == "GLACIER" || o.StorageClass == "DEEP_ARCHIVE"
-		sibling := isExpress(b.name) && !strings.HasPrefix(aws.ToString(o.Key), prefix)
+		sibling := isExpress(b.name) && !strings.HasPrefix(*o.Key, prefix)
 		if sibling || (archived && q.Readable) {
 			continue
 		}
-		objects = append(objects, host.Object{Name: aws.ToString(o.Key), Size: aws.ToInt64(o.Size)})
+		objects = append(objects, host.Object{Name: *o.Key, Size: *o.Size})
 	}
-	return newPage(b.prefix, objects, aws.ToBool(a.IsTruncated), aws.ToString(a.NextContinuationToken))
+	return newPage(b.prefix, objects, *a.IsTruncated, aws.ToString(a.NextContinuationToken))
 }
 
 func (b *s3Bucket) Delete(name string, deadline host.Instant) error {

@@ -42,12 +42,13 @@ func eachRequest(b host.Bucket) []error {
 }
 
 func TestSignatureOmitsWhatGoogleChanges(t *testing.T) {
+	store := newMemoryS3()
 	must(t, errors.Join(eachRequest(serve(t, func(w http.ResponseWriter, r *http.Request) {
 		signature, encoding := r.Header.Get("Authorization"), r.Header.Get("Accept-Encoding")
 		if strings.Contains(signature, "accept-encoding") || encoding != "identity" {
 			t.Errorf("%s: got %q and Accept-Encoding %q, want identity, unsigned", r.Method, signature, encoding)
 		}
-		fmt.Fprint(w, "<ListBucketResult/>")
+		store.ServeHTTP(w, r)
 	}))...))
 }
 
@@ -210,9 +211,9 @@ func TestRotatedCredentialsFile(t *testing.T) {
 
 func TestS3ReadableListingOmitsArchiveClasses(t *testing.T) {
 	b := serve(t, func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, "<ListBucketResult>")
+		fmt.Fprint(w, "<ListBucketResult><IsTruncated>false</IsTruncated>")
 		for _, class := range []string{"DEEP_ARCHIVE", "GLACIER", "GLACIER_IR"} {
-			fmt.Fprintf(w, "<Contents><Key>prefix/%s</Key><StorageClass>%[1]s</StorageClass></Contents>", class)
+			fmt.Fprintf(w, "<Contents><Key>prefix/%s</Key><Size>1</Size><StorageClass>%[1]s</StorageClass></Contents>", class)
 		}
 		fmt.Fprint(w, "</ListBucketResult>")
 	}).(*s3Bucket)

@@ -21,7 +21,7 @@ func newHTTPClient() *awshttp.BuildableClient {
 	}).WithDialerOptions(func(d *net.Dialer) { d.Control = limitUnsent })
 }
 
-// progressClient sends signed requests, and reports the progress of both bodies.
+// progressClient sends signed requests, reports the progress of both bodies, and checks who has responded.
 type progressClient struct{ next aws.HTTPClient }
 
 func (c progressClient) Do(r *http.Request) (*http.Response, error) {
@@ -30,10 +30,15 @@ func (c progressClient) Do(r *http.Request) (*http.Response, error) {
 		r.Body = withProgress(r.Context(), r.Body)
 	}
 	response, err := c.next.Do(r)
-	if err == nil {
-		response.Body = withProgress(r.Context(), response.Body)
+	if err != nil {
+		return response, err
 	}
-	return response, err
+	response.Body = withProgress(r.Context(), response.Body)
+	if err := checkOrigin(r.Method, response); err != nil {
+		response.Body.Close()
+		return nil, err
+	}
+	return response, nil
 }
 
 // signPortably keeps the SDK's additions out of the signature. Google Cloud Storage and some proxies change
