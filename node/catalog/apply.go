@@ -294,6 +294,13 @@ func (c SetConfigs) change(was Configs) (Configs, Result) {
 			if set && replacedDigest(current, change.Value) == change.Default {
 				configs = configs.with(change.Name, change.Value)
 			}
+		case ConfigClear:
+			kept := splitList(change.Value)
+			for _, old := range configs {
+				if !slices.ContainsFunc(kept, func(prefix string) bool { return strings.HasPrefix(old.Name, prefix) }) {
+					configs = configs.without(old.Name)
+				}
+			}
 		default:
 			return nil, refuse(wire.ErrInvalidRequest, "unknown operation %d on config %q", change.Op, change.Name)
 		}

@@ -35,8 +35,9 @@ func drawCommand(t *rapid.T, n int) Command {
 			Type: rapid.SampledFrom([]ResourceType{ResourceTopic, ResourceBroker, ResourceGroup}).Draw(t, "type"), Name: name,
 			Full: rapid.Bool().Draw(t, "full"),
 			Changes: []ConfigChange{{
-				Name: rapid.SampledFrom([]string{"x", "y"}).Draw(t, "config"),
-				Op:   ConfigOp(rapid.Int8Range(0, 4).Draw(t, "op")), Value: rapid.SampledFrom([]string{"", "1", "1,2"}).Draw(t, "value"),
+				Name:  rapid.SampledFrom([]string{"x", "y"}).Draw(t, "config"),
+				Op:    ConfigOp(rapid.Int8Range(0, 6).Draw(t, "op")),
+				Value: rapid.SampledFrom([]string{"", "1", "1,2"}).Draw(t, "value"),
 			}},
 		}
 	case 7:

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"crypto/sha256"
+	"strings"
 
 	"millrace/internal/base/level"
 	"millrace/net/wire"
@@ -103,8 +104,8 @@ type CreatePartitions struct {
 type SetConfigs struct {
 	Type ResourceType
 	Name string
-	// Full replaces all of the resource's configs with the values in Changes. Only brokers up to 0.7.0 propose it.
-	// Otherwise the changes are applied in order.
+	// Full replaces all of the resource's configs with the values in Changes. Only stored commands, of brokers up
+	// to 0.7.0, have it. Otherwise the changes are applied in order.
 	Full    bool
 	Changes []ConfigChange
 }
@@ -130,7 +131,15 @@ const (
 	ConfigSubtract
 	// ConfigReplace is not Kafka's, and needs feature level 8. See ReplaceConfig.
 	ConfigReplace
+	// ConfigClear is not Kafka's either, and needs feature level 14. See ClearConfigs.
+	ConfigClear
 )
+
+// ClearConfigs returns a change that deletes all configs, except those whose names begin with one of the prefixes. The
+// change holds the prefixes, so that every release replays it alike.
+func ClearConfigs(keptPrefixes []string) ConfigChange {
+	return ConfigChange{Op: ConfigClear, Value: strings.Join(keptPrefixes, ",")}
+}
 
 // ReplaceConfig returns a change that sets a config only if it still has the value of was. The change holds a digest of that value,
 // which may be a password.
@@ -143,7 +152,8 @@ func replacedDigest(old, salt string) string {
 	return string(digest[:])
 }
 
-// AllocateProducerIDs reserves a block of ProducerIDBlock producer ids for a broker of 0.3.0 or earlier. Later ones draw their own.
+// AllocateProducerIDs reserves a block of ProducerIDBlock producer ids for a broker. Only the stored
+// commands of releases up to 0.3.0 have it, because brokers now draw their own.
 type AllocateProducerIDs struct{ Node int32 }
 
 // ProducerIDBlock is the number of producer ids that a broker gets at once, as in Kafka.

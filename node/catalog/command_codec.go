@@ -103,10 +103,17 @@ func LevelOf(c Command) level.Level {
 	if fence, ok := c.(FenceShard); ok && len(fence.Elected) > 0 {
 		return level.Six
 	}
-	if set, ok := c.(SetConfigs); ok && slices.ContainsFunc(set.Changes, func(c ConfigChange) bool { return c.Op == ConfigReplace }) {
+	if set, ok := c.(SetConfigs); ok && set.has(ConfigClear) {
+		return level.Fourteen
+	}
+	if set, ok := c.(SetConfigs); ok && set.has(ConfigReplace) {
 		return level.Eight
 	}
 	return commandLevel(c.kind())
+}
+
+func (c SetConfigs) has(op ConfigOp) bool {
+	return slices.ContainsFunc(c.Changes, func(change ConfigChange) bool { return change.Op == op })
 }
 
 // commandVersion is the newest version of a command's encoding that a program knows. Older ones are still read.

@@ -3,10 +3,13 @@ package simtest_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/catalog"
+	"millrace/node/host"
+	"millrace/sim/client"
 )
 
 // TestAlterConfigsKeepsExtensions replaces the configs of each kind of resource, like a tool that knows only Kafka.
@@ -61,4 +64,47 @@ func TestAlterConfigsKeepsExtensions(t *testing.T) {
 			t.Errorf("replacing %v with %v: %v", c.before, c.named, err)
 		}
 	}
+}
+
+// Of two concurrent requests, the later one replaces the configs of the earlier, as in Kafka.
+func TestConcurrentAlterConfigsLeaveOneSet(t *testing.T) {
+	const protection = "millrace.deletion.protection"
+	err := runConfigWorld(3, nil, func(x *configWorld) {
+		for round := range 10 {
+			topic := fmt.Sprint("t", round)
+			x.must(x.eventually("the topic is created", func() error { return x.c.CreateTopic(topic, 1) }))
+			x.alter(catalog.ResourceTopic, topic, protection, "true")
+			var results []*host.Future[error]
+			for i, name := range []string{"retention.ms", "segment.ms"} {
+				result := host.NewFuture[error](x.h.Tasks)
+				results = append(results, result)
+				x.h.Tasks.Go("alter", func() { result.Set(x.replaceConfigsAt(i, topic, name)) })
+			}
+			for _, result := range results {
+				x.must(result.Get())
+			}
+			x.h.Clock.Sleep(time.Second)
+			got := node.Newest(x.started[0]).Configs(catalog.ResourceTopic, topic)
+			x.want(len(got) == 2 && got[0].Name == protection, "got %v, want the protection and one more", got)
+		}
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// replaceConfigsAt replaces a topic's configs with one, on a connection of its own to a broker.
+func (x *configWorld) replaceConfigsAt(broker int, topic, name string) error {
+	c := client.New(x.h, client.Options{Name: name, Brokers: x.listens, Timeout: time.Minute, Violated: x.world.Fail})
+	defer c.Close()
+	q := wire.NewAlterConfigsRequest()
+	q.Resources = []wire.AlterConfigsRequestResource{{
+		ResourceType: int8(catalog.ResourceTopic), ResourceName: topic,
+		Configs: []wire.AlterConfigsRequestAlterableConfig{{Name: name, Value: new("60000")}},
+	}}
+	a, err := c.Do(x.listens[broker], q)
+	if err != nil {
+		return err
+	}
+	return a.(*wire.AlterConfigsResponse).Responses[0].ErrorCode.Err()
 }

@@ -85,7 +85,7 @@ func (s *Service) alter(c *core.Request, kind int8, name string, full bool, chan
 		command.Changes = append(command.Changes, done)
 	}
 	if full {
-		command.Changes = append(command.Changes, unsetOmitted(was, seen)...)
+		command.Changes = append(unsetOmitted(image, was, seen), command.Changes...)
 	}
 	after, result := catalog.Apply(image, image.Index+1, command)
 	if result.Error != wire.ErrNone {

@@ -1,6 +1,7 @@
 package clusteradmin
 
 import (
+	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -27,13 +28,18 @@ func (s *Service) alterConfigs(c *core.Request, q *wire.AlterConfigsRequest) wir
 	return a
 }
 
-// unsetOmitted returns the deletions of the configs in was that the request does not name. It leaves the extensions:
-// a tool for Kafka does not know them, and would end deletion protection, a table or a queue's order unnoticed.
-func unsetOmitted(was catalog.Configs, named map[string]bool) (deletions []catalog.ConfigChange) {
+// unsetOmitted returns the changes that precede those of the request, and delete the configs that it does not name. They
+// leave the extensions: a tool for Kafka does not know them, and would end deletion protection, a table or a queue's
+// order unnoticed. The configs in was are deleted by name for the audit log, and the catalog deletes those that a
+// concurrent request has set since.
+func unsetOmitted(image *catalog.Image, was catalog.Configs, named map[string]bool) (deletions []catalog.ConfigChange) {
 	for _, c := range was {
 		if !named[c.Name] && !config.DynamicExtension(c.Name) {
 			deletions = append(deletions, catalog.ConfigChange{Name: c.Name, Op: catalog.ConfigDelete})
 		}
+	}
+	if image.Level() >= level.Fourteen {
+		deletions = append(deletions, catalog.ClearConfigs(config.ExtensionPrefixes))
 	}
 	return deletions
 }

@@ -154,6 +154,9 @@ func describeConfigs(before *catalog.Image, command catalog.SetConfigs) (Permiss
 	was := before.Configs(command.Type, command.Name)
 	var all []string
 	for _, change := range command.Changes {
+		if change.Op == catalog.ConfigClear { // the deletions before it name what it was known to delete
+			continue
+		}
 		k := configKey(command.Type, change.Name)
 		if k == nil || k.Sensitive() {
 			all = append(all, change.Name+" changed")

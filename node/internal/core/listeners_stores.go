@@ -189,7 +189,9 @@ func (s *ListenerStores) Check(before, after *catalog.Image, command catalog.Set
 		if _, err := s.prepare(l, dynamic, true); err != nil {
 			var names []string
 			for _, c := range command.Changes {
-				names = append(names, c.Name)
+				if c.Op != catalog.ConfigClear {
+					names = append(names, c.Name)
+				}
 			}
 			return fmt.Errorf("the stores of the listener %s cannot be used after a change of %v: %w", l.Name, names, err)
 		}
