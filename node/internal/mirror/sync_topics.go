@@ -83,8 +83,7 @@ func CheckConfigChange(before, after *catalog.Image, topic string) error {
 	}
 	x, changed := before.ImportOf(t.ID), after.Configs(catalog.ResourceTopic, topic)
 	for _, c := range slices.Concat(t.Configs, changed) {
-		extension := strings.HasPrefix(c.Name, "millrace.") || strings.HasPrefix(c.Name, "confluent.")
-		copied := config.NotMirrored(c.Name) == "" && (x.Owner.Millrace || !extension)
+		copied := config.NotMirrored(c.Name) == "" && (x.Owner.Millrace || !config.DynamicExtension(c.Name))
 		differs := slices.Contains(t.Configs, c) != slices.Contains(changed, c)
 		if x.Active && x.Kind == catalog.Mirrored && copied && differs {
 			return fmt.Errorf("mirror %s copies %s: change it at the source, or after `millrace mirror failover`; "+

@@ -1,8 +1,6 @@
 package records
 
 import (
-	"math"
-
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/internal/core"
@@ -46,7 +44,7 @@ func (s *Service) offsetForLeaderEpoch(c *core.Request, q *wire.OffsetForLeaderE
 			at, code := b.Cluster.LeaderPartition(image, t.Topic, p.Partition, p.CurrentLeaderEpoch)
 			if topic, ok := image.Topic(t.Topic); ok && code == wire.ErrNotLeaderOrFollower && p.LeaderEpoch >= 0 {
 				if _, leaderless := b.Cluster.LeaderlessReplica(topic.ID, p.Partition); leaderless {
-					e.LeaderEpoch, e.EndOffset = p.LeaderEpoch, openEpochEnd
+					e.LeaderEpoch, e.EndOffset = p.LeaderEpoch, wire.OpenEpochEnd
 					continue
 				}
 			}
@@ -63,9 +61,6 @@ func (s *Service) offsetForLeaderEpoch(c *core.Request, q *wire.OffsetForLeaderE
 	a.Topics = core.MoveToFront(a.Topics, seen) // as in Kafka
 	return a
 }
-
-// openEpochEnd is the end offset of an epoch that is not known to be truncated.
-const openEpochEnd = math.MaxInt64
 
 // epochEnd returns the end of a leader epoch for OffsetForLeaderEpoch. Unlike the log, it also knows the current epoch before
 // that has records: it starts at the log end.

@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
+	"millrace/net/wire"
 	"millrace/node/offline"
 )
 
@@ -79,8 +79,7 @@ func compareLostDirectory(
 		for i := range left {
 			p := &left[i]
 			a, ok := responses[p.Name][p.Index]
-			// A replica that serves reads for a missing leader gives an epoch no end, whatever it has.
-			if !ok || a.Err != nil || a.EndOffset == math.MaxInt64 {
+			if !ok || a.Err != nil || a.EndOffset == wire.OpenEpochEnd {
 				leaderless = append(leaderless, p)
 			} else {
 				d.addRecords(p, p.Parted(a.LeaderEpoch, a.EndOffset))

@@ -84,7 +84,7 @@ func (c *Client) EpochEnd(p Partition, epoch int32) (found int32, end int64, err
 		return 0, 0, cmp.Or(err, errOmitted)
 	}
 	r := a.Topics[0].Partitions[0]
-	if r.EndOffset == math.MaxInt64 { // a Millrace replica that stands in for a missing leader
+	if r.EndOffset == wire.OpenEpochEnd {
 		return 0, 0, ErrNoLeader
 	}
 	return r.LeaderEpoch, r.EndOffset, Check(r.ErrorCode, "DESCRIBE on the topic, and before Kafka 2.3 CLUSTER_ACTION on the cluster")
