@@ -11,7 +11,7 @@ import (
 )
 
 // TestRegisteredNumbers pins the peer call numbers and the FindCoordinator key types. Brokers of other releases and clients
-// depend on them. The calls +1, +46 and +91 were used below level 12, and must not be reused.
+// depend on them. The calls +1, +46 and +91 have had another meaning, and must not be reused.
 func TestRegisteredNumbers(t *testing.T) {
 	var got []string
 	for _, f := range new(features).create(&core.Broker{}) {

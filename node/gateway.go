@@ -1,11 +1,9 @@
 package node
 
 import (
-	"errors"
 	"time"
 
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -62,8 +60,8 @@ func (g Gateway) Unseal(text string) (*Login, bool) {
 // SessionKey returns 32 secret bytes that belong to a login from Unseal. Only brokers can compute them.
 func (g Gateway) SessionKey(l *Login) []byte { return partsOf(g.b).features.security.SessionKey(l) }
 
-// LogOut ends the session of a login from Unseal on all brokers. It needs feature level 8 and the controller quorum. After an error,
-// the session may still be valid.
+// LogOut ends the session of a login from Unseal on all brokers. It needs the controller quorum. After an
+// error, the session may still be valid.
 func (g Gateway) LogOut(l *Login) error { return partsOf(g.b).features.security.LogOut(l) }
 
 // RequireSignOn returns an error unless single sign-on is configured, and the feature level allows it.
@@ -99,14 +97,6 @@ func (g Gateway) Allowed(who *access.Who, to access.Operation, on access.Resourc
 // Denied reports whether a deny ACL applies, as opposed to no ACL.
 func (g Gateway) Denied(who *access.Who, to access.Operation, on access.Resource, name string) bool {
 	return partsOf(g.b).core.Denies(who, core.On(on, to, name))
-}
-
-// RequireLevelThirteen returns an error while the cluster's feature level is below 13.
-func (g Gateway) RequireLevelThirteen() error {
-	if at := partsOf(g.b).core.Store.Catalog().Level(); at < level.Thirteen {
-		return errors.New(level.Refusal(level.Thirteen, at))
-	}
-	return nil
 }
 
 // AuditDenial records that a client of the route api lacks a permission.

@@ -16,7 +16,7 @@ type ImportState struct {
 	Active bool
 	// Matched means that the log has been found to be a prefix of its source since the import began.
 	Matched bool
-	// Fenced means that a mirror in another cluster has taken over, so that producers are refused. It needs level 7.
+	// Fenced means that a mirror in another cluster has taken over, so that producers are refused.
 	Fenced bool
 }
 

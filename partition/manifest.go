@@ -106,7 +106,7 @@ func (m *Manifest) section(tag uint64, f *fields) bool {
 	return true
 }
 
-// HasState reports whether the manifest has producers and queues. From feature level 11 on, a reassignment may send
+// HasState reports whether the manifest has producers and queues. A reassignment may send
 // them as a StateDiff instead.
 func (m *Manifest) HasState() bool { return len(m.Producers) > 0 }
 

@@ -7,7 +7,7 @@ import (
 	"millrace/partition/batch"
 )
 
-// This file keeps the next sequences of the producers that a table has discarded last, from feature level 13 on. They
+// This file keeps the next sequences of the producers that a table has discarded last. They
 // show that a returning producer's batch overtakes no other (decision 93).
 
 const (

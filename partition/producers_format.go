@@ -9,7 +9,7 @@ import (
 // The format versions of an encoded producer table. The package comment describes them.
 const (
 	producersVersion = 0
-	// producersVersionExpired is used only for a table with expired producers, which needs feature level 13.
+	// producersVersionExpired is used only for a table with expired producers.
 	producersVersionExpired = 1
 )
 

@@ -91,7 +91,7 @@ type Append struct {
 	// compaction point. If it exceeds the last index, as after a Raft snapshot, the next entry is Compact+1.
 	Compact uint64
 	// Cut also discards the existing entries with Index > Compact, for a Raft snapshot that replaces the whole log.
-	// Compact must then exceed the current compaction point. Cut requires feature level 5.
+	// Compact must then exceed the current compaction point.
 	Cut bool
 	// Forget deletes the shard with all its records. Only Shard and Done may be set with it.
 	Forget bool

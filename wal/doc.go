@@ -17,7 +17,7 @@
 // # Tasks
 //
 // The writer assembles all pending appends into one group, in aligned, reused memory. A write worker writes the group
-// with one call to a file opened Direct and Durable. Since feature level 5 several workers may write concurrently
+// with one call to a file opened Direct and Durable. Several workers may write concurrently
 // (Options.MaxInFlight). The writer calls an append's Done when its group and all earlier groups are durable.
 // While the disk is fast and no other group is in flight, the writer writes a small group itself.
 //

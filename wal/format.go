@@ -218,7 +218,7 @@ const (
 )
 
 // put encodes the record into b and returns the prefix used, at most cutRecordBytes. It omits trailing optional fields
-// that are 0, so that releases below feature level 5 can read the record.
+// that are 0, which keeps the usual record short.
 func (s shardRecord) put(b []byte) []byte {
 	le := binary.LittleEndian
 	le.PutUint64(b, s.hard.Term)

@@ -47,7 +47,7 @@ type Options struct {
 	// may have been theirs.
 	MarksDroppedTail func(RecoveredShard) bool
 	// NarrowsDroppedTail limits those marks to the shards and entries of the dropped groups, if all their headers
-	// verify. It needs feature level 12.
+	// verify.
 	NarrowsDroppedTail bool
 	// FileSize is the size of a log file, a multiple of host.Align. Default 64 MiB. A group that exceeds it gets a
 	// larger file.
@@ -63,8 +63,8 @@ type Options struct {
 	// MarkAfter is how long the log must be idle before it writes a mark, which lets recovery distinguish corruption of
 	// the preceding group from a torn write. Default 100 ms.
 	MarkAfter time.Duration
-	// MaxInFlight is the maximum number of groups in flight. Default 1, the only value that releases below feature level 5
-	// can recover from. Log.SetMaxInFlight changes it at run time.
+	// MaxInFlight is the maximum number of groups in flight. Default 1.
+	// Log.SetMaxInFlight changes it at run time.
 	MaxInFlight int
 	// ExtraWriteBytes is the backlog that a group needs to start while two or more are in flight. Concurrency then follows
 	// the disk's latency times the load, and small appends still share their writes. Default 0.

@@ -123,7 +123,7 @@
 //	     6  begin    dialler → listener  nothing; frames follow
 //	     7  old copy either side         HMAC(secret, "millrace peer old copy\0" + opening + reply), 32 bytes, and text: a
 //	                                     rejection that stops its recipient, and must therefore be authenticated
-//	     8  tunnel   dialler → listener  after begin on stream 3, since level 6: the nodes at the two ends, 4 bytes each
+//	     8  tunnel   dialler → listener  after begin on stream 3: the nodes at the two ends, 4 bytes each
 //	     9  open     listener → dialler  nothing; the handshake of the two ends follows
 //	    10  coded    either side         replaces kind 5 after a reply: HMAC(secret, "millrace peer refusal\0" + code + opening +
 //	                                     reply), 32 bytes, or zeros for a wrong secret; a [RefusalCode], 1 byte; text
@@ -133,11 +133,11 @@
 //	offset  size
 //	     0     2  version: the newest that the dialler speaks; in a reply the one that the listener has chosen
 //	     2     2  the oldest version that the sender speaks
-//	     4     1  stream: 0 control, 1 append, 2 bulk, 3 tunnel, 4 client; since level 7: 5 calls, 6 bulk calls;
-//	              since level 9: 7 to 13, further append streams
+//	     4     1  stream: 0 control, 1 append, 2 bulk, 3 tunnel, 4 client, 5 calls, 6 bulk calls,
+//	              7 to 13 further append streams
 //	     5     1  length of the cluster id, at most 64
-//	     6     1  the highest feature level that the sender supports; 0 up to release 0.7.0, which ignores it
-//	     7     1  flags, likewise: 1 the sender awaits a migration
+//	     6     1  the highest feature level that the sender supports; 0 from a guest, or a release before 0.8.0
+//	     7     1  flags: 1 the sender awaits a migration
 //	     8     4  node
 //	    12     4  the node that the sender intends to reach
 //	    16     8  boots
@@ -164,7 +164,7 @@
 // Head and payload section together are at most Options.MaxFrameBytes long. A frame with neither is a ping. Queued
 // items share a frame up to 64 KiB. An item:
 //
-//	0     1  kind: 1 message, 2 heartbeats, 3 note, 4 call, 5 response, 6 interest (since level 7)
+//	0     1  kind: 1 message, 2 heartbeats, 3 note, 4 call, 5 response, 6 interest
 //	1     1  of a message: raft's type; of a note or call: the Handler's kind; of a response: 0 ok, 1 failed, 2 busy
 //	2     1  flags of a message: 1 reject, 2 with a snapshot; of a failed response: its code (call_errors.go)
 //	3     1  0

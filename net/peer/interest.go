@@ -30,8 +30,7 @@ const (
 	lingerFor = 5 * time.Second
 )
 
-// Interests selects the links that a node keeps. The zero value keeps a Fast link with every peer, and is the only one
-// that peers below feature level 7 support.
+// Interests selects the links that a node keeps. The zero value keeps a Fast link with every peer.
 type Interests struct {
 	// Default applies to the peers that Nodes does not list.
 	Default Interest

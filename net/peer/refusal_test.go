@@ -65,6 +65,6 @@ func TestFirstVersionIsRejected(t *testing.T) {
 		t.Errorf("got version %d with a peer of version 1, want an error", v)
 	}
 	if v, err := agree(&greeting{version: 2, oldest: 1}); v != 2 || err != nil {
-		t.Errorf("got version %d and %v with release 0.7.0, want 2", v, err)
+		t.Errorf("got version %d and %v with a peer of both versions, want 2", v, err)
 	}
 }

@@ -155,7 +155,7 @@ func isGrant(key ordered.String) bool {
 	return strings.HasPrefix(string(key), HoldGrants) || strings.HasPrefix(string(key), CopyGrants)
 }
 
-// restoreGrants adds the missing grants. Below level 12 another broker may run a release that would ignore them.
+// restoreGrants adds the missing grants. A command from below level 12 is replayed without them, as it first ran.
 func (i *Image) restoreGrants(from *Image) {
 	if i.Level() < level.Twelve {
 		return

@@ -23,7 +23,7 @@ const (
 // ShareMaxHold is the topic config that permits and limits the retention holds of share groups.
 const ShareMaxHold = "millrace.share.retention.hold.max.bytes"
 
-// The configs of a share group that need feature level 7.
+// The configs of a share group that limit its waiting jobs and its hold on retention.
 const (
 	ShareMaxWaiting    = "millrace.share.partition.max.waiting"
 	ShareRetentionHold = "millrace.share.retention.hold.bytes"

@@ -2,8 +2,6 @@ package config
 
 import (
 	"math"
-
-	"millrace/internal/base/level"
 )
 
 // TopicKey returns the topic config of that name, nil if there is none.
@@ -105,7 +103,7 @@ var generalTopicKeys = []Key{
 		check: atLeast(-1),
 		Doc: "Partition size up to which any share group's " + ShareRetentionHold + " applies; 0 ends all holds. " +
 			"With -1 a hold has no limit, but needs ALTER_CONFIGS on the topic." + schemaConfig},
-	{Name: ShareReordering, Kind: Boolean, Removes: Never, Since: level.Thirteen, unlisted: true, Default: "false",
+	{Name: ShareReordering, Kind: Boolean, Removes: Never, unlisted: true, Default: "false",
 		NotMirrored: "each cluster permits its own new partitions",
 		Doc: "Whether partitions can be added while an ordered share group has unfinished records, " +
 			"which new records of their keys can then overtake." + schemaConfig},

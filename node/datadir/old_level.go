@@ -7,6 +7,7 @@ import (
 
 	"millrace/internal/base/level"
 	"millrace/node/host"
+	"millrace/node/shard"
 	"millrace/wal"
 )
 
@@ -24,13 +25,17 @@ func errOldLevel(at level.Level, remedy string) error {
 
 // errNeedsMigration is the refusal of a start.
 func errNeedsMigration(at level.Level) error {
+	releases := level.LastRelease(at)
+	if releases != level.OldestRelease {
+		releases += " and then on each later one,"
+	}
 	return errOldLevel(at, fmt.Sprintf("either finish the upgrade on release %s with `%s`, or stop all brokers and "+
-		"start them with --migrate (MILLRACE_MIGRATE=true; Options.Migrate in Go)", level.OldestRelease, level.Finish))
+		"start them with --migrate (MILLRACE_MIGRATE=true; Options.Migrate in Go)", releases, level.Finish))
 }
 
-// OldOfflineError is the refusal of a `millrace recover` command on a stopped broker whose data is at an old level.
-func OldOfflineError(at level.Level) error {
-	return errOldLevel(at, "run this command with release "+level.OldestRelease)
+// errOldOffline is the refusal of a `millrace recover` command on a stopped broker whose data is at an old level.
+func errOldOffline(at level.Level) error {
+	return errOldLevel(at, "run this command with release "+level.LastRelease(at))
 }
 
 // OldClusterError is the error of an empty directory that would enter a cluster below level.Oldest.
@@ -52,19 +57,24 @@ func refuseOld(d host.Disk, refusal func(level.Level) error) error {
 
 // LockToRecover is LockOffline for a command that reads or writes the formats of a cluster.
 func LockToRecover(h host.Host) ([]string, io.Closer, error) {
-	if err := refuseOld(h.Disk, OldOfflineError); err != nil {
+	if err := refuseOld(h.Disk, errOldOffline); err != nil {
 		return nil, nil, err
 	}
 	return LockOffline(h)
 }
 
 // migrate raises an identity to level.Oldest, once Options.AwaitMigration permits that. The caller makes it durable.
-func (o *Options) migrate(identity *Identity) error {
+func (o *Options) migrate(d host.Disk, identity *Identity) error {
 	if o.AwaitMigration == nil {
 		return errNeedsMigration(identity.Level)
 	}
 	if err := o.AwaitMigration(*identity); err != nil {
 		return err
+	}
+	// No file lists the partitions that were dropped below level 13. If a power failure brought back their directories,
+	// a start would take them for those of unknown topics.
+	if err := d.SyncDir(shard.PartitionsDir); err != nil && !errors.Is(err, host.ErrNotExist) {
+		return fmt.Errorf("sync the partitions: %w", err)
 	}
 	// Level 1 has no generation. The catalog's raise begins at 1 too.
 	identity.Level, identity.Generation = level.Oldest, max(identity.Generation, 1)

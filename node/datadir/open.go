@@ -122,7 +122,7 @@ func identify(h host.Host, o Options, names []string, pair *Pair) (Identity, err
 		return Identity{}, err
 	}
 	if identity.NeedsMigration() {
-		if err := o.migrate(&identity); err != nil {
+		if err := o.migrate(h.Disk, &identity); err != nil {
 			return Identity{}, err
 		}
 	}

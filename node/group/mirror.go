@@ -112,7 +112,7 @@ type SourceOffset struct {
 	// HandOver means that the group moves: once it is copied, the offset counts as committed here.
 	HandOver bool
 	// Rolling selects the rules of followMoved. Assumed means that the source has no offset, and that the mirror has
-	// derived this one. Both need level 11, as does Settle.
+	// derived this one.
 	Rolling, Assumed bool       `json:",omitempty"`
 	Settle           Settlement `json:",omitempty"`
 }

@@ -67,8 +67,13 @@ func rewriteAsSoleVoter(h host.Host, d *datadir.Stopped, s *shard.Survivor) erro
 	if err != nil {
 		return err
 	}
-	if latest.Level() < level.Oldest { // a migration was interrupted
-		return datadir.OldOfflineError(latest.Level())
+	// The meta file of an interrupted migration keeps the releases out that could open its catalog, so finish it here.
+	if latest.Level() < level.Oldest {
+		raise, err := catalog.NewRaise(h.Secure, level.Oldest)
+		if err != nil {
+			return err
+		}
+		latest, _ = catalog.Apply(latest, s.Index+1, raise)
 	}
 	random, err := datadir.NewID(h)
 	if err != nil {

@@ -28,7 +28,7 @@
 //
 // # Formats
 //
-// They are written from feature level 8 on. u is an unsigned varint.
+// u is an unsigned varint.
 //
 //	name       relay/<24 random hex digits>-<void at, ms since 1970, 16 digits>-<node>; at level 8 the random part is last
 //	object     sections, one after the other

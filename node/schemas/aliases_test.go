@@ -10,7 +10,7 @@ func TestDeletedAliasesAreRemembered(t *testing.T) {
 	for _, c := range []struct {
 		name, deleted string
 		// latest deletes the version before the next is registered, which then takes its number.
-		latest, withOrigin, want bool
+		latest, retired, want bool
 	}{
 		{"aliases", aliased, false, true, true},
 		{"aliases in the latest version", aliased, true, true, true},
@@ -36,7 +36,10 @@ func TestDeletedAliasesAreRemembered(t *testing.T) {
 		add(1, 1, `"int"`)
 		add(2, 2, c.deleted)
 		_, records, err := m.DeleteVersion("s", 2, true)
-		apply(m.RetireIDs("s", records, c.withOrigin), err)
+		if c.retired {
+			records = m.RetireIDs("s", records)
+		}
+		apply(records, err)
 		number := 3
 		if c.latest {
 			number = 2

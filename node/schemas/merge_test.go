@@ -34,7 +34,7 @@ func (b *branch) register(subject, text string, references ...Reference) {
 func (b *branch) delete(subject string, permanent bool) {
 	b.t.Helper()
 	_, records, err := b.image.DeleteSubject(subject, permanent)
-	b.write(b.image.RetireIDs(subject, records, true), err)
+	b.write(b.image.RetireIDs(subject, records), err)
 }
 
 func (b *branch) skipIDs() { b.write(b.image.RaiseID(AllContexts, 100), nil) }

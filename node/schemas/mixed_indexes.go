@@ -17,7 +17,7 @@ func (m *Image) MixedIndexes(s *Schema) bool {
 	return false
 }
 
-// MarkMixedIndexes returns the record after which MixedIndexes holds for a version's id, if one is needed. It needs feature level 7.
+// MarkMixedIndexes returns the record after which MixedIndexes holds for a version's id, if one is needed.
 func (m *Image) MarkMixedIndexes(subject string, number int32) []Record {
 	v := m.version(subject, number)
 	if v == nil || v.mixedIndexes {

@@ -19,7 +19,7 @@ type Candidate struct {
 	GUID GUID
 	// ReuseDeletedID lets an import take the id of another, permanently deleted schema.
 	ReuseDeletedID bool
-	// MixedIndexes is the result of [Image.MixedIndexes] in the source of an import. It needs feature level 7.
+	// MixedIndexes is the result of [Image.MixedIndexes] in the source of an import.
 	MixedIndexes bool
 	// Timestamp is stored with a new version.
 	Timestamp int64

@@ -7,9 +7,8 @@ import (
 )
 
 // RetireIDs adds to the records of a subject's permanent deletion one for each id that loses its last version. Each has a key of
-// its own, so compaction keeps it. They need feature level 7, and withOrigin needs level 13: it keeps the evidence
-// for MayHaveDeletedAliases.
-func (m *Image) RetireIDs(subject string, deletion []Record, withOrigin bool) []Record {
+// its own, so compaction keeps it. Its subject and aliases are the evidence for MayHaveDeletedAliases.
+func (m *Image) RetireIDs(subject string, deletion []Record) []Record {
 	after := m
 	for _, r := range deletion {
 		after = after.Apply(0, r)
@@ -19,9 +18,7 @@ func (m *Image) RetireIDs(subject string, deletion []Record, withOrigin bool) []
 		if after.Schema(v.Context, v.ID) == nil {
 			k := recordKey{Kind: kindNoop, Subject: Qualify(v.Context, fmt.Sprint("retired-id-", v.ID))}
 			retired := &deletedID{Context: v.Context, ID: v.ID, Digest: m.Schema(v.Context, v.ID).Digest[:]}
-			if withOrigin {
-				retired.Subject, retired.Aliases = v.Subject, v.HasAliases()
-			}
+			retired.Subject, retired.Aliases = v.Subject, v.HasAliases()
 			records = append(records, Record{encode(k), encode(noopValue{Retired: retired})})
 		}
 	}

@@ -257,17 +257,17 @@
 //	"unrepairable"     since level 11: { topic id 16 | index z | home u | holes.Set } ...
 //	"catalog/<key>"    a catalog.Record
 //
-// Since level 6 a MsgSnap has the snapshot's metadata, a chunk of its data, and a context. Without a context it has all
+// A MsgSnap has the snapshot's metadata, a chunk of its data, and a context. Without a context it has all
 // data, at most 64 MiB. A chunk is acknowledged in the context of a MsgHeartbeatResp that Raft never sees. Little
 // endian:
 //
 //	chunk            id of the transfer u64, growing within a term | offset u64 | bytes of all data u64
 //	acknowledgement  'S' | id of the transfer u64 | bytes received without a gap u64
 //
-// Since level 9, vote requests and the signals 7 to 10 have one entry, whose data is a summary:
+// Vote requests and the signals 7 to 10 have one entry, whose data is a summary:
 //
 //	last index u | commit index u | lineage
 //
-// Since level 12, a marked replica puts its mark into LogTerm and Index of its responses to vote requests. Its signal 7
+// A marked replica puts its mark into LogTerm and Index of its responses to vote requests. Its signal 7
 // has a number in Index, which the leader repeats in its response once it has confirmed its leadership.
 package shard

@@ -28,10 +28,10 @@ const (
 	signalComplete = 4
 	// signalIncomplete in an append or heartbeat response: the sender has incomplete partitions.
 	signalIncomplete = 5
-	// signalDownloadFailed in a heartbeat response, since level 8: the sender needs its appends again, with their payloads.
+	// signalDownloadFailed in a heartbeat response: the sender needs its appends again, with their payloads.
 	signalDownloadFailed = 6
 
-	// The signals of divergence.go, since level 9, come with a summary of the sender's log.
+	// The signals of divergence.go come with a summary of the sender's log.
 
 	// signalCompare in a heartbeat response: the sender drops the leader's messages until it has its summary.
 	signalCompare = 7
@@ -42,7 +42,7 @@ const (
 	// signalRetired in a heartbeat response: the sender has retired for that reason.
 	signalRetired = 10
 
-	// signalNoReaders in an append response, since level 12: the sender needs no commit notices (commit_notices.go).
+	// signalNoReaders in an append response: the sender needs no commit notices (commit_notices.go).
 	signalNoReaders = 11
 )
 

@@ -2,14 +2,12 @@ package simtest_test
 
 import (
 	"encoding/json"
-	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -158,14 +156,6 @@ func (x *configWorld) undeleteByID(id wire.UUID) error {
 	var result adminapi.DeletedTopicsResult
 	x.must(json.Unmarshal(x.ask(x.c.Any(), q).(*wire.DeleteTopicsResponse).MillraceDeleted, &result))
 	return wire.ErrorCode(result.Code).Err()
-}
-
-func TestNamespacesNeedTheirFeatureLevel(t *testing.T) {
-	runNamespaceCase(t, dynamicCase{replicas: 1, level: level.Twelve, run: func(x *configWorld) {
-		q := &adminapi.NamespaceDeclaration{Namespace: adminapi.Namespace{Prefix: "t", Owner: "o"}}
-		_, err := adminapi.CallNamespaceDeclare.Invoke(x.admin, q)
-		x.want(errors.Is(err, wire.ErrUnsupportedVersion), "got %v, want UNSUPPORTED_VERSION", err)
-	}})
 }
 
 func TestAMirrorFollowsNamespaces(t *testing.T) {

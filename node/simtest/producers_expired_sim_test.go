@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/partition/batch"
 	"millrace/sim"
@@ -45,20 +44,18 @@ func (x *configWorld) resumeWithoutWitness(id int64, sequence int32) error {
 
 func TestExpiredProducerResumesAfterARestart(t *testing.T) {
 	for _, c := range []struct {
-		at       level.Level
 		sequence int32
 		want     wire.ErrorCode
 	}{
-		{level.Thirteen, 1, wire.ErrNone},
-		{level.Thirteen, 2, wire.ErrNotLeaderOrFollower}, // it would overtake sequence 1
-		{level.Twelve, 1, wire.ErrNotLeaderOrFollower},   // that level stores nothing
+		{1, wire.ErrNone},
+		{2, wire.ErrNotLeaderOrFollower}, // it would overtake sequence 1
 	} {
-		err := runConfigWorldAt(c.at, 3, shortProducerExpiry, func(x *configWorld) {
+		err := runConfigWorld(3, shortProducerExpiry, func(x *configWorld) {
 			got := x.resumeWithoutWitness(x.idleProducer(3), c.sequence)
 			x.want(got == c.want.Err(), "got %v, want %v", got, c.want)
 		})
 		if err != nil {
-			t.Errorf("level %d, sequence %d: %v", c.at, c.sequence, err)
+			t.Errorf("sequence %d: %v", c.sequence, err)
 		}
 	}
 }

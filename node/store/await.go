@@ -127,8 +127,7 @@ func (s *Set) partitionReady(topic *catalog.Topic, index int) (ready bool, leade
 	return false, led.Node
 }
 
-// askTopicsReady reports whether a peer has created all partitions of the topics that it leads. Several topics need
-// level 7.
+// askTopicsReady reports whether a peer has created all partitions of the topics that it leads.
 func (s *Set) askTopicsReady(node int32, topics []*catalog.Topic, deadline host.Instant) bool {
 	request := []byte{peercall.Version}
 	for _, t := range topics {

@@ -96,7 +96,6 @@ type introduction struct {
 	Cluster     string                   `json:"cluster,omitempty"`
 	Controllers []datadir.MetaController `json:"controllers,omitempty"`
 	// Level is the feature level of the sender's cluster or, without a cluster, the highest that the sender supports.
-	// Releases omit level 1.
 	Level      level.Level `json:"level,omitempty"`
 	Generation uint64      `json:"generation,omitempty"`
 	// ExpectedBy is set in the response of a node without a cluster: see cluster.expectedBy.
@@ -144,7 +143,7 @@ func decodeIntroduction(b []byte) (peerIdentity, error) {
 			i.Version, introductionVersion)
 	}
 	out := peerIdentity{
-		node: i.Node, peers: i.Peers, cluster: i.Cluster, level: max(i.Level, level.One), generation: i.Generation,
+		node: i.Node, peers: i.Peers, cluster: i.Cluster, level: i.Level, generation: i.Generation,
 		expectedBy: i.ExpectedBy,
 	}
 	var err error
@@ -307,16 +306,11 @@ func (f *bootstrap) checkLastingRejection(s *Set) error {
 	return nil
 }
 
-// checkLevels fails if a peer's cluster is below level.Oldest, or a new cluster with that peer would be.
+// checkLevels fails if a peer's cluster is below level.Oldest.
 func (f *bootstrap) checkLevels() error {
 	for _, node := range f.peers {
-		a, ok := f.responses[node]
-		switch {
-		case !ok || a.level >= level.Oldest:
-		case len(a.controllers) > 0:
+		if a, ok := f.responses[node]; ok && a.level < level.Oldest {
 			return datadir.OldClusterError(a.level)
-		default:
-			return errOldRelease(node, a.level)
 		}
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/peer"
 	"millrace/node/datadir"
 	"millrace/node/host"
@@ -22,7 +21,7 @@ const claimTime = 1500 * time.Millisecond
 
 // heedsClaims reports whether a single node has a peer address that members of an earlier cluster would know.
 func (o *Options) heedsClaims() bool {
-	return o.alone() && !o.Pinned && o.Knows >= level.Thirteen && (o.hasFixedPeerPort() || o.PeerPort != 0)
+	return o.alone() && !o.Pinned && (o.hasFixedPeerPort() || o.PeerPort != 0)
 }
 
 func (o *Options) hasFixedPeerPort() bool {

@@ -43,8 +43,6 @@ type cluster struct {
 	claimedBy *host.Future[string]
 	// gate keeps the peers of other recoveries out.
 	gate recoveryGate
-	// oldPeers keeps the releases out that are too old.
-	oldPeers *oldPeers
 
 	// Only the cluster task may access the remaining fields.
 	current clusterView
@@ -136,8 +134,6 @@ func (s *Set) startCluster(hasEntries bool) error {
 	w, heartbeats, discoveryWaiter := s.host.Tasks.NewWaiter(), s.host.Tasks.NewWaiter(), s.host.Tasks.NewWaiter()
 	s.cluster = newCluster(s, w, &identity)
 	s.cluster.gate = newRecoveryGate(s, hasEntries)
-	levelsWaiter := s.host.Tasks.NewWaiter()
-	s.cluster.oldPeers = newOldPeers(s, levelsWaiter)
 	s.membership.discovery = newDiscovery(s.host.Tasks, discoveryWaiter)
 	s.membership.announced = host.NewSnapshot(s.host.Tasks, new([]announcedAddress))
 	s.leadership = &leadership{host: s.host, tasks: s.tasks, self: s.o.Node, shards: s.shards, changes: s.changes, others: s.cluster.view,
@@ -151,7 +147,6 @@ func (s *Set) startCluster(hasEntries bool) error {
 	s.tasks.StartWith("leader-tracker", w, s.cluster.run)
 	s.tasks.StartWith("broker-heartbeats", heartbeats, func(w host.Waiter) { newSessions(s).run(w) })
 	s.tasks.StartWith("broker-discovery", discoveryWaiter, s.membership.runDiscovery)
-	s.tasks.StartWith("peer-levels", levelsWaiter, s.cluster.oldPeers.run)
 	return nil
 }
 

@@ -223,36 +223,36 @@
 //	message 1, leaders    version u8 (0) | flags u8: 1 the node is shutting down, stalled or withdrawn, 2 its disk is
 //	                      nearly full, 4 it has not registered | count u, shard u | term u | sequence u | in sync: count u, node z ...
 //	message 2, heartbeat  version u8 (0) | broker epoch z | incarnation 16
-//	message 3, address    since level 6: version u8 (0) | peer address b | the address before this start, if it differs b
+//	message 3, address    version u8 (0) | peer address b | the address before this start, if it differs b
 //	message 4, disk       see package diskhealth
-//	message 5, subscribe  since level 7, every second: version u8 (0) | 1 to get the full view u8
-//	message 6, view       since level 7: version u8 (0) | number of the view that it changes u (0: the empty one) | new number u |
+//	message 5, subscribe  every second: version u8 (0) | 1 to get the full view u8
+//	message 6, view       version u8 (0) | number of the view that it changes u (0: the empty one) | new number u |
 //	                      count u, { node z | flags u8: 1 reachable, 2 leaving, 4 full, 8 stalled, 16 slow, 32 stale, 64 demoted,
 //	                      128 withdrawn | detail b } ... | count u, { a shard as in message 1 | leader z | 1 when offline u8 } ...
 //	call 1, introduction  JSON both ways: version (1), node, directory, peers, cluster, controllers as in meta
 //	call 2, propose       a catalog.Command; response: 0 not decided and never will be | 1 unknown | 2 and a catalog.Result
-//	call 28, batch        since level 7: version u8 (0) | count u, at most 256, request of call 2 b ...; response: likewise,
+//	call 28, batch        version u8 (0) | count u, at most 256, request of call 2 b ...; response: likewise,
 //	                      with the responses of call 2
 //	call 3, transfer      version u8 (0) | shard u | node z that is to lead; the response is empty
 //	call 4, quorum        empty; response: version u8 (0) | term u | commit u | count u,
 //	                      node z | directory 16 | match u | last contact z | last caught up z, ms since 1970;
 //	                      in version 1, with learners, each ends with u8: 1 it has no vote
 //	call 5, topic ready   version u8 (0) | topic id 16; response: 1 the partitions that the node leads exist | 0 timed out;
-//	                      since level 7, up to 256 topic ids
+//	                      up to 256 topic ids
 //	call 7, level         empty; response: version u8 (0) | highest supported feature level u
 //	call 8, join          JSON both ways: version (1), node (-1: any), directory, peer, knows; refused, or node, replica, cluster,
 //	                      generation, level, controllers and peers as in meta
 //	call 9, votes         version u8 (0) | replicas that get a vote: count u, number u ... | those that lose it, likewise;
 //	                      response: the reason for a rejection, as text, or nothing
-//	call 10, replace      since level 9, JSON both ways: the request of call 8, cluster, delayMs, obstacle; next (start, join, wait or
+//	call 10, replace      JSON both ways: the request of call 8, cluster, delayMs, obstacle; next (start, join, wait or
 //	                      ask-another), reason.
-//	call 11, confirm      since level 9, JSON both ways: node; directory, reachable, complete (shard ids)
+//	call 11, confirm      JSON both ways: node; directory, reachable, complete (shard ids)
 //	call 22, live log     as call 16, for one partition, with its owner and its last move; response: version u8 (0) | a
 //	                      partition.Manifest without producers, or nothing unless the node leads a complete log
 //	call 23, surplus      as call 16, for one partition; response: 1 if the node has its directory or a later one's u8
-//	call 29, replicas     since level 11: u8 (0 lacking, 1 incomplete, 2 held among these) | list; response: list, which is
+//	call 29, replicas     u8 (0 lacking, 1 incomplete, 2 held among these) | list; response: list, which is
 //	                      version u8 (0) | count u, { topic id 16 | index z | last move u } ...
-//	call 30, verify       since level 11: version u8 (0) | shard u | time limit in ms u; response: version u8 (0) |
+//	call 30, verify       version u8 (0) | shard u | time limit in ms u; response: version u8 (0) |
 //	                      u8: 1 if all segments were read
 //	calls 32 to 37        see packages repair and cleaning
 package store

@@ -101,7 +101,7 @@ func TestDroppedTailOfThreeReplicas(t *testing.T) {
 			expectLed(s, t, "before", lastWrite)
 		},
 	} {
-		if err := storetest.RunStory(1, level.Twelve, script); err != nil {
+		if err := storetest.RunStory(1, level.Oldest, script); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -155,7 +155,7 @@ func TestDroppedTailOfMetadata(t *testing.T) {
 			expectLed(s, s.Create(2, 1, 4, 5))
 		},
 	} {
-		if err := storetest.RunStory(1, level.Twelve, script); err != nil {
+		if err := storetest.RunStory(1, level.Oldest, script); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -2,8 +2,6 @@ package store
 
 import (
 	"encoding/binary"
-	"fmt"
-	"io"
 	"time"
 
 	"millrace/internal/base/level"
@@ -11,7 +9,6 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
-	"millrace/node/shard"
 	"millrace/node/store/internal/peercall"
 )
 
@@ -27,14 +24,6 @@ func (s *Set) followLevel(w host.Waiter) {
 	for !s.tasks.Stopped() {
 		image := s.Catalog()
 		raised := image.Level() > identity.Level
-		if raised && identity.Level < level.Thirteen {
-			// No file lists the partitions that were dropped below level 13. If a power failure brought back their
-			// directories, a start at that level would take them for those of unknown topics.
-			if err := s.host.Disk.SyncDir(shard.PartitionsDir); err != nil {
-				s.tasks.Fail(fmt.Errorf("sync the partitions: %w", err))
-				return
-			}
-		}
 		if raised {
 			identity.Level, identity.Generation = image.Level(), image.Generation
 		}
@@ -69,23 +58,9 @@ func (s *Set) refuseLevel(c catalog.Command) *catalog.Result {
 	return nil
 }
 
-// newRaise builds the command that raises the feature level, with the random values that a catalog
-// takes if it has none yet.
-func newRaise(h host.Host, to level.Level) (catalog.Raise, error) {
-	var random [8]byte
-	if _, err := io.ReadFull(h.Secure, random[:]); err != nil {
-		return catalog.Raise{}, fmt.Errorf("generate the first producer id: %w", err)
-	}
-	c := catalog.Raise{Level: to, FirstProducerID: catalog.DrawProducerIDs(binary.LittleEndian.Uint64(random[:]))}
-	if _, err := io.ReadFull(h.Secure, c.LoginSecret[:]); err != nil {
-		return c, fmt.Errorf("generate the authentication secret: %w", err)
-	}
-	return c, nil
-}
-
 // RaiseLevel raises the cluster's feature level. The caller must have checked with Knows that all brokers support it.
 func (s *Set) RaiseLevel(to level.Level, deadline host.Instant) catalog.Result {
-	c, err := newRaise(s.host, to)
+	c, err := catalog.NewRaise(s.host.Secure, to)
 	if err != nil {
 		return catalog.Result{Error: wire.ErrUnknownServerError, Message: err.Error()}
 	}

@@ -50,7 +50,7 @@ func (h handler) Admit(hello peer.Hello) error {
 		return notYet(hello)
 	}
 	s.cluster.noteClaim(hello)
-	if err := s.cluster.oldPeers.admit(hello); err != nil {
+	if err := s.cluster.admitRelease(hello); err != nil {
 		return err
 	}
 	if err := s.membership.discovery.admit(hello, admit(self, peers, s.Catalog(), hello)); err != nil {
@@ -223,7 +223,6 @@ func (h handler) Refused(r peer.Refusal) { h.set.cluster.inbox.Post(peerRejected
 // Up implements peer.Handler.
 func (h handler) Up(node int32, hello peer.Hello) {
 	h.set.cluster.inbox.Post(peerUp{node, hello.Directory})
-	h.set.cluster.oldPeers.linked(hello)
 }
 
 // Down implements peer.Handler.

@@ -24,8 +24,8 @@ import (
 // It therefore does not count its start either, and must not show its own identity to a peer: that would later take the
 // directory for a copy. It dials as a guest, and answers under a random directory id.
 
-// askOldReleaseEvery is how often a waiting node asks a peer of an older release for the cluster's level. Each request
-// adds an entry to that cluster's catalog.
+// askOldReleaseEvery is how often a waiting node asks a peer of the previous release for the cluster's level. Each
+// request adds an entry to that cluster's catalog.
 const askOldReleaseEvery = 5 * time.Second
 
 // reportMigrationWaitAfter is when a waiting node first says what it waits for. Brokers that start together need less.
@@ -43,16 +43,16 @@ type migrationWait struct {
 	// hellos receives the authenticated handshakes of members. latest has the last one of each node.
 	hellos *host.Queue[peer.Hello]
 	latest map[int32]peer.Hello
-	// askOldAt is the earliest time of the next request to an older release.
+	// askOldAt is the earliest time of the next request to the previous release.
 	askOldAt host.Instant
-	// refused is the reason for which an older release has refused the last such request, or "".
+	// refused is the reason for which that release has refused the last such request, or "".
 	refused string
 	// reported is set once Options.Blocked has a reason.
 	reported bool
 }
 
 // awaitMigration is datadir.Options.AwaitMigration. It returns once a majority of the voters waits too, another broker
-// has stopped waiting, or the catalog is at level.Oldest.
+// of this release has stopped waiting, or the catalog is at level.Oldest.
 func (s *Set) awaitMigration(identity datadir.Identity) error {
 	image, voters, err := surveyQuorum(s.host, &identity)
 	if err != nil {
@@ -191,7 +191,7 @@ func (x *migrationWait) wait(w host.Waiter) error {
 func (x *migrationWait) permitted() bool {
 	hellos, _ := x.hellos.Drain(nil)
 	for _, hello := range hellos {
-		if hello.Knows != 0 && !hello.AwaitsMigration {
+		if migratesToOldest(hello) && !hello.AwaitsMigration {
 			// This release runs no member below level.Oldest, so that one had permission, or needed none.
 			return true
 		}
@@ -201,16 +201,23 @@ func (x *migrationWait) permitted() bool {
 	return len(x.missingVoters()) < (len(x.voters)+1)/2 || x.oldReleaseHasRaised()
 }
 
+// migratesToOldest reports whether a peer's release runs only from level.Oldest on, like this one. The previous release
+// also runs below that level, and its migration ends there, so neither its running nor its waiting permits anything.
+func migratesToOldest(hello peer.Hello) bool { return level.Level(hello.Knows) > level.Oldest }
+
 // missingVoters returns the voters that are not known to be waiting now.
 func (x *migrationWait) missingVoters() []int32 {
 	connected := x.guest.links.Dialled()
 	return slices.DeleteFunc(slices.Clone(x.voters), func(node int32) bool {
-		return node == x.identity.Node || (x.latest[node].AwaitsMigration && slices.Contains(connected, node))
+		hello := x.latest[node]
+		waits := migratesToOldest(hello) && hello.AwaitsMigration && slices.Contains(connected, node)
+		return node == x.identity.Node || waits
 	})
 }
 
-// oldReleaseHasRaised asks a connected peer of an older release whether the catalog is at level.Oldest. Such a peer tells
-// a guest the level only in the response to a join request, which for a registered directory changes no membership.
+// oldReleaseHasRaised asks a connected peer of the previous release whether the catalog is at level.Oldest. Such a peer
+// tells a guest the level only in the response to a join request, which for a registered directory changes no
+// membership.
 func (x *migrationWait) oldReleaseHasRaised() bool {
 	s := x.set
 	if s.host.Clock.Now() < x.askOldAt {
@@ -222,7 +229,8 @@ func (x *migrationWait) oldReleaseHasRaised() bool {
 		return false
 	}
 	for _, node := range x.guest.links.Dialled() {
-		if hello, met := x.latest[node]; !met || hello.Knows != 0 || s.cancelled() {
+		hello := x.latest[node]
+		if level.Level(hello.Knows) != level.Oldest || hello.AwaitsMigration || s.cancelled() {
 			continue
 		}
 		a, err := callJSON[joinResponse](x.guest.links, node, peercall.Admit, request,

@@ -47,7 +47,12 @@ func TestFirstBrokerOnAnEmptyDisk(t *testing.T) {
 			return fmt.Errorf("pinned: got %v and the files %v, want ErrNoCluster and no identity", err,
 				g.Nodes[0].Files())
 		}
-		g.start(0, func(o *store.Options) { o.PeerListen, o.Knows = "0.0.0.0:7000", level.Twelve }) // it heeds no claim
+		// No member dials this address, so none keeps the node from creating a second cluster.
+		if err := g.restart(h, 0, func(o *store.Options) { o.PeerListen = "0.0.0.0:7001" }); err != nil {
+			return err
+		}
+		g.Crash(0, sim.Kill)
+		g.start(0, func(o *store.Options) { o.PeerListen = "0.0.0.0:7000" })
 		if err := storetest.Until(h, time.Minute, "the old cluster warns of the new one", func() bool {
 			return g.Nodes[1].Said(store.OtherClusterWarning) > 0 && g.Nodes[2].Said(store.OtherClusterWarning) > 0
 		}); err != nil {

@@ -31,8 +31,7 @@ type Position struct {
 	Timestamp int64
 }
 
-// NoRecord is the Timestamp of offsets that hold only transaction markers, aborted records and gaps left by compaction. Release
-// 0.2.0 takes it for unknown, like every negative value.
+// NoRecord is the Timestamp of offsets that hold only transaction markers, aborted records and gaps left by compaction.
 const NoRecord = -2
 
 // positionsAtOnce is how many partitions one call asks about.

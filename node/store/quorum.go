@@ -123,7 +123,7 @@ func (h handler) serveQuorum() ([]byte, error) {
 	return encodeQuorum(q), nil
 }
 
-// quorumVersionLearners is the version of a quorum response that includes learners, which exist since level 4.
+// quorumVersionLearners is the version of a quorum response that includes learners.
 const quorumVersionLearners = 1
 
 func encodeQuorum(q Quorum) []byte {

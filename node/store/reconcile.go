@@ -196,7 +196,7 @@ func (r *reconciler) formatCatalog(image *catalog.Image) error {
 		}
 	}
 	if r.proven && r.set.catalog.Status().Serving {
-		raise, err := newRaise(r.set.host, identity.Level)
+		raise, err := catalog.NewRaise(r.set.host.Secure, identity.Level)
 		if err != nil {
 			return err
 		}

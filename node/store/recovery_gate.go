@@ -95,7 +95,7 @@ func newRecoveryGate(s *Set, hasEntries bool) recoveryGate {
 // hello returns what this node states in the handshakes of its links.
 func (c *cluster) hello() peer.Hello {
 	hello := c.self.Peek().Hello()
-	hello.Recovery, hello.Knows = c.gate.policy.Peek().own, c.set.o.statedLevel()
+	hello.Recovery, hello.Knows = c.gate.policy.Peek().own, uint8(c.set.o.Knows)
 	return hello
 }
 

@@ -22,7 +22,7 @@ const (
 	Close
 	// Archive makes Archiving offsets Archived: their dead letters are written.
 	Archive
-	// Renew gives the records that Owner has locked the timer of their span. It needs feature level 11.
+	// Renew gives the records that Owner has locked the timer of their span.
 	Renew
 )
 
@@ -33,7 +33,7 @@ type Span struct {
 	State       State
 	Cause       Cause
 	Undelivered bool
-	// Millis and Until are the timer for Take, Renew, and a Resolve to Available. They need feature level 11.
+	// Millis and Until are the timer for Take, Renew, and a Resolve to Available.
 	Millis uint32
 	Until  int64
 }

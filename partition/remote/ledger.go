@@ -8,8 +8,7 @@ import (
 )
 
 // Ledger records the uploads of a partition that are not in its List, so that no object has to be judged by its absence
-// from the list. It is immutable, replicated state. A nil ledger records nothing: it is nil until the first Abandon,
-// which needs feature level 7.
+// from the list. It is immutable, replicated state. A nil ledger records nothing: it is nil until the first Abandon.
 type Ledger struct {
 	// Pending is the upload in progress, or nil. No other upload can be listed.
 	Pending *Upload

@@ -126,7 +126,7 @@ const (
 	// Clear empties a frozen list, and raises the log start.
 	Clear
 	// Begin records Extent.Upload as pending, before its first object is written. It and the following kinds change the
-	// Ledger, and need feature level 7.
+	// Ledger.
 	Begin
 	// Abandon retires the pending upload, if there is one.
 	Abandon

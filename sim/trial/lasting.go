@@ -152,8 +152,7 @@ func newLasting(t *trial) workload {
 	return &lastingFault{t: t, plan: &plan, timeLimit: convergenceTimeout}
 }
 
-// at injects the fault into a stable cluster that has lost no broker, and heals it. It does nothing below feature level
-// 6.
+// at injects the fault into a stable cluster that has lost no broker, and heals it.
 func (x *lastingFault) at(now phase) bool {
 	t, p := x.t, x.plan
 	if now != phaseStable || t.exempt(checks.ExemptSecondFailure, t.hasFailedBroker()) {

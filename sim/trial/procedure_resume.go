@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/sim"
@@ -26,8 +25,6 @@ const (
 type resumption struct {
 	*round
 	partitions int32
-	// stored is set if the cluster's feature level stores the next sequences of expired producers.
-	stored bool
 	// acknowledged are the values that producers have reported as delivered.
 	acknowledged []string
 }
@@ -42,12 +39,11 @@ func resumeProducers(r *round) {
 			b.node.WallOffset = 0
 		}
 	}
-	stored := t.oracle.shards.newest().Level() >= level.Thirteen // each broker knows that after the restart
 	restartWith(r, map[string]string{
 		"producer.id.expiration.ms":                fmt.Sprint((maxLinkDelay + 2*time.Second).Milliseconds()),
 		"producer.id.expiration.check.interval.ms": "1000",
 	})
-	s := &resumption{round: r, partitions: int32(r.d.Between(1, 4)), stored: stored}
+	s := &resumption{round: r, partitions: int32(r.d.Between(1, 4))}
 	if r.d.Chance(0.3) && !t.plan.destroysData() { // as for every topic: checks.AvoidLossOfOnlyReplica
 		r.c.SetReplicas(1)
 	}
@@ -60,8 +56,8 @@ func resumeProducers(r *round) {
 	librdkafka := client.NewProducer(slow, client.ProducerOptions{
 		Rules: client.Librdkafka, Idempotent: true, Acks: -1, Delivery: deliveryTimeout, Done: s.noteDelivery,
 	})
-	for _, resumed := range []bool{false, true} {
-		s.sendWhileQuiet(kafkaJS, resumed)
+	for range 2 { // new producers, and then expired ones
+		s.sendWhileQuiet(kafkaJS)
 		s.pipeline(librdkafka, 0)
 		s.awaitExpiry()
 	}
@@ -115,10 +111,7 @@ func sameLeaders(before, after []client.Partition) bool {
 
 // sendWhileQuiet waits for stable leaders, and has KafkaJS write to every partition. Kafka would give it no error. Any
 // error can lose its records, so one that an election or a failed broker explains abandons the round.
-func (s *resumption) sendWhileQuiet(p *client.KafkaJS, resumed bool) {
-	if resumed && s.t.exempt(checks.ExemptUnreachableReplica, !s.stored && s.t.hasFailedBroker()) {
-		return
-	}
+func (s *resumption) sendWhileQuiet(p *client.KafkaJS) {
 	var before []client.Partition
 	for now := s.placement(); s.err == nil && !sameLeaders(before, now); now = s.placement() {
 		before = now
@@ -146,7 +139,7 @@ func (s *resumption) sendWhileQuiet(p *client.KafkaJS, resumed bool) {
 // resumeAfterRestart has the expired KafkaJS producer write when only the partitions' stored state can vouch for it:
 // all brokers have restarted, and a replica is down. c is the producer's client.
 func (s *resumption) resumeAfterRestart(p *client.KafkaJS, c *client.Client) {
-	if s.err != nil || s.t.exempt(checks.ExemptUnreachableReplica, !s.stored) {
+	if s.err != nil {
 		return
 	}
 	restartWith(s.round, s.properties)
@@ -161,7 +154,7 @@ func (s *resumption) resumeAfterRestart(p *client.KafkaJS, c *client.Client) {
 		victim.node.Crash(sim.Kill)
 		defer victim.boot()
 	}
-	s.sendWhileQuiet(p, true)
+	s.sendWhileQuiet(p)
 }
 
 // pipeline has librdkafka send two batches to partition 0. The second is in flight before the first has its response,

@@ -62,7 +62,7 @@ type ShareGroupPlan struct {
 	Committed bool `json:",omitempty"`
 	Letters   bool `json:",omitempty"`
 	Copies    bool `json:",omitempty"`
-	// Ordered selects millrace.share.order=key, if the cluster has feature level 9 when the group is first configured.
+	// Ordered selects millrace.share.order=key.
 	Ordered bool `json:",omitempty"`
 }
 

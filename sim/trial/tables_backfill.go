@@ -32,7 +32,7 @@ type backfill struct {
 func (w *icebergTables) backfillTopicPlan() TopicPlan {
 	p := TopicPlan{Name: backfillTopic, Partitions: backfillPartitions, Replicas: w.t.topics[0].plan.Replicas}
 	p.Configs = []string{"retention.ms", "-1"}
-	if w.plan.CompactBackfill && w.t.plan.Upgrade == nil {
+	if w.plan.CompactBackfill {
 		p.Configs = append(p.Configs, "cleanup.policy", "compact,delete", "segment.ms", "200", dirtyRatio, "1")
 	}
 	return p

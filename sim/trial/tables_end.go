@@ -171,19 +171,11 @@ func (w *icebergTables) verify(c *client.Client, table *icebergTable) error {
 			}
 		}
 	}
-	if plan.Missing > 0 && lacksCompactionGaps(w.t, table.topic) && table != w.upserts {
-		plan.Missing = 0 // comparePartition has checked the rows of the latest records
-	}
 	complete := q.Topic == eventsTopic || table == w.upserts
 	if plan.Differences() > 0 || (complete && plan.Matched != plan.Rows) {
 		return violation("verify reports %+v, want only matches", plan.TableComparison)
 	}
 	return nil
-}
-
-// lacksCompactionGaps reports whether a topic's table may lack superseded records without a recorded gap.
-func lacksCompactionGaps(t *trial, topic *topicState) bool {
-	return t.exempt(checks.ExemptUnrecordedCompaction, topic.plan.compacts() && t.plan.Upgrade != nil)
 }
 
 // comparePartition checks that each snapshot has the committed records below its offset (I1), and that the last has all.
@@ -266,7 +258,7 @@ func (x *expectedRows) check(s *tableSnapshot) error {
 	// The leader that wrote the rows may have compacted further than the one that was read, but not unnoticed.
 	for _, r := range x.log.committed {
 		lacksRow := r.Offset < end && len(s.between(x.partition, r.Offset, r.Offset+1)) == 0
-		if lacksRow && !s.inGap(x.partition, r.Offset) && !lacksCompactionGaps(x.t, x.topic) {
+		if lacksRow && !s.inGap(x.partition, r.Offset) {
 			return checks.I7.Errorf("the superseded record at offset %d has neither a row nor a recorded gap", r.Offset)
 		}
 	}

@@ -30,9 +30,9 @@ type TablesPlan struct {
 	// UpsertKeys, unless it is 0, adds an upsert table with so many keys. CompactUpserts compacts its topic.
 	UpsertKeys     int64 `json:",omitempty"`
 	CompactUpserts bool  `json:",omitempty"`
-	// Placeholders adds updates with Debezium's placeholder to it, if the cluster starts at feature level 9.
+	// Placeholders adds updates with Debezium's placeholder to it.
 	Placeholders bool `json:",omitempty"`
-	// Warnings adds a full snapshot and an event that lacks a column, if the cluster starts at feature level 10.
+	// Warnings adds a full snapshot and an event that lacks a column.
 	Warnings bool `json:",omitempty"`
 	// Recreate deletes the workload's topic after the load, and creates it again, twice.
 	Recreate bool `json:",omitempty"`
@@ -40,7 +40,7 @@ type TablesPlan struct {
 	Plain bool `json:",omitempty"`
 	// Backfill adds a topic whose records are older than its retention, and deletes it after the load.
 	Backfill bool `json:",omitempty"`
-	// CompactBackfill also compacts that topic, if the cluster starts at feature level 13.
+	// CompactBackfill also compacts that topic.
 	CompactBackfill bool `json:",omitempty"`
 }
 

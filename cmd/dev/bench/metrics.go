@@ -72,8 +72,7 @@ func sampleOf(page, name string) (float64, error) {
 	return 0, fmt.Errorf("a broker does not report %s", name)
 }
 
-// writtenTwice returns the bytes that all brokers have written twice, by cause. It is empty for Kafka, and for releases
-// up to 0.6.0.
+// writtenTwice returns the bytes that all brokers have written twice, by cause. It is empty for Kafka.
 func (t *testbed) writtenTwice(ctx context.Context) (map[string]float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

@@ -18,7 +18,7 @@ var knowOldLevels = []string{
 }
 
 // levelNames are the names of the feature levels from 1 on.
-var levelNames = strings.Fields("One Two Three Four Five Six Seven Eight Nine Ten Eleven Twelve Thirteen")
+var levelNames = strings.Fields("One Two Three Four Five Six Seven Eight Nine Ten Eleven Twelve Thirteen Fourteen")
 
 // conditionsOf returns the operands that a node compares with a feature level, or declares as a required one.
 func conditionsOf(n ast.Node) []ast.Expr {

@@ -6,13 +6,17 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"testing"
 	"time"
 
 	"millrace/internal/base/level"
 	"millrace/node/datadir"
+	"millrace/node/host"
+	"millrace/node/offline"
 	"millrace/sim"
+	"millrace/wal"
 )
 
 var (
@@ -25,7 +29,7 @@ var (
 //   - A start without the flag is refused, and a minority with the flag waits. Neither changes a file.
 //   - After every power cut, a directory is unchanged or its meta file has level.Oldest. It then needs no flag.
 //   - No shard of partitions elects a leader before the catalog is raised (leaderWatch).
-//   - A broker that comes late migrates alone, also beside brokers of release 0.7.0.
+//   - A broker that comes late migrates alone, also beside brokers of the last release.
 //   - All records, configs and committed offsets are as the old release had them, and new records survive a power cut.
 func TestMigration(t *testing.T) {
 	interrupted := 0
@@ -51,16 +55,16 @@ func TestMigration(t *testing.T) {
 // A broker can stop after its catalog has the raise of `cluster upgrade --finish`, and before its meta file has. It then
 // needs no other broker to raise that.
 func TestMigrationFollowsOwnCatalog(t *testing.T) {
-	a := mustReadArchive(t, "three-level-12")
+	a := mustReadArchive(t, "three-level-13")
 	files := a.disks[0]
-	files[datadir.MetaName] = bytes.Replace(files[datadir.MetaName], []byte(`"level": 12`), []byte(`"level": 11`), 1)
+	files[datadir.MetaName] = bytes.Replace(files[datadir.MetaName], []byte(`"level": 13`), []byte(`"level": 12`), 1)
 	err := inMigrationWorld(a, 1, func(x *migrationWorld) error {
 		b := x.brokers[0]
 		before := b.recordedLevel()
 		x.start(b, true, 0)
 		x.h.Clock.Sleep(time.Second)
-		if after := b.recordedLevel(); before != level.Eleven || after != level.Twelve {
-			return fmt.Errorf("got level %d before the start and %d after it, want 11 and 12", before, after)
+		if after := b.recordedLevel(); before != level.Twelve || after != level.Thirteen {
+			return fmt.Errorf("got level %d before the start and %d after it, want 12 and 13", before, after)
 		}
 		return nil
 	})
@@ -68,6 +72,38 @@ func TestMigrationFollowsOwnCatalog(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// If the other voters are lost once a broker has raised its meta file, no other release opens its directory. The
+// recovery of the metadata then finishes the migration.
+func TestRecoveryFinishesAnInterruptedMigration(t *testing.T) {
+	for _, name := range []string{"three-level-11", "three-level-12"} {
+		a := mustReadArchive(t, name)
+		files := a.disks[0]
+		raised := fmt.Appendf(nil, `"level": %d`, level.Oldest)
+		files[datadir.MetaName] = metaLevel.ReplaceAll(files[datadir.MetaName], raised)
+		err := inMigrationWorld(a, 1, func(x *migrationWorld) error {
+			b := x.brokers[0]
+			b.run(func(h host.Host) error {
+				_, err := offline.RecoverCatalog(h, wal.Options{FileSize: 256 << 10, FirstFileSize: 64 << 10}, true)
+				return err
+			})
+			if err := x.awaitStart(b); err != nil {
+				return err
+			}
+			b.Crash(sim.Power)
+			if got := b.loggedLevel(); got != level.Oldest {
+				return fmt.Errorf("got a recovered catalog at level %d, want %d", got, level.Oldest)
+			}
+			x.start(b, false, 0)
+			return x.awaitStart(b)
+		})
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+var metaLevel = regexp.MustCompile(`"level": \d+`)
 
 func mustReadArchive(t *testing.T, name string) *archive {
 	t.Helper()
@@ -184,7 +220,7 @@ func (x *migrationWorld) complete(first []*simBroker, late *simBroker) error {
 	}
 	if haveQuorum() && x.draws.Chance(0.5) {
 		restart(level.Oldest)
-		if !haveQuorum() { // 0.7.0 then cannot tell the level, and the manual says to replace it
+		if !haveQuorum() { // the last release then cannot tell the level, and the manual says to replace it
 			restart(0)
 		}
 	}

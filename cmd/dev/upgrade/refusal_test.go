@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"millrace/cmd/internal/children"
+	"millrace/internal/base/level"
 )
 
 // refusesOldData checks that the commands which need a migration refuse a release's data with their remedies, and leave
@@ -21,10 +22,14 @@ func refusesOldData(t *testing.T, r release, binary string) {
 		t.Fatal(err)
 	}
 	before := digests(t, dir)
+	opens := "0.7.0"
+	if r.level == level.Twelve {
+		opens = "0.8.0"
+	}
 	for line, remedies := range map[string][]string{
-		"start --listen 127.0.0.1:0 --http=": {"finish the upgrade on release 0.7.0", "--migrate"},
-		"recover controllers":                {"run this command with release 0.7.0"},
-		"recover copies list":                {"run this command with release 0.7.0"},
+		"start --listen 127.0.0.1:0 --http=": {"finish the upgrade on release " + opens, "--migrate"},
+		"recover controllers":                {"run this command with release " + opens},
+		"recover copies list":                {"run this command with release " + opens},
 	} {
 		c := exec.CommandContext(t.Context(), binary, append(strings.Fields(line), "--data", filepath.Join(dir, "1"))...)
 		children.Of(t).Add(c)

@@ -26,12 +26,13 @@ var releases = []release{
 	{"20edfb8", level.Five},
 	{"8f7026e", level.Five},
 	{"03988c53", level.Six},
-	{"8bd45b27", level.Seven},  // 0.2.0
-	{"de7e362a", level.Eight},  // 0.3.0
-	{"fa809378", level.Nine},   // 0.4.0
-	{"99fe6e94", level.Ten},    // 0.5.0
-	{"5b81fa66", level.Eleven}, // 0.6.0
-	{"2da29d84", level.Twelve}, // 0.7.0
+	{"8bd45b27", level.Seven},     // 0.2.0
+	{"de7e362a", level.Eight},     // 0.3.0
+	{"fa809378", level.Nine},      // 0.4.0
+	{"99fe6e94", level.Ten},       // 0.5.0
+	{"5b81fa66", level.Eleven},    // 0.6.0
+	{"2da29d84", level.Twelve},    // 0.7.0
+	{"a925233a6", level.Thirteen}, // 0.8.0
 }
 
 // needsMigration reports whether this build opens the release's data only with --migrate.

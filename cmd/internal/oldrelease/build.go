@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// Last is the commit of the last release, 0.7.0.
-const Last = "2da29d84"
+// Last is the commit of the last release, 0.8.0.
+const Last = "a925233a6"
 
 // Build builds a commit of the repository that the working directory belongs to.
 func Build(ctx context.Context, commit, dir string) (string, error) {

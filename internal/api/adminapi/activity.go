@@ -36,8 +36,6 @@ type ActivityReport struct {
 	// Consumers are by topic, with their lag in that topic.
 	Consumers map[string][]GroupLag `json:"consumers,omitempty"`
 	Lag       []GroupLag            `json:"lag,omitempty"`
-	// ListsUnknownLag is set with Lag. The command line of 0.7.0 needs it.
-	ListsUnknownLag bool `json:"listsUnknownLag,omitempty"`
 	// LagIncomplete is set if a group that Lag omits may have lag: there are too many, or a coordinator is loading.
 	LagIncomplete bool              `json:"lagIncomplete,omitempty"`
 	Clients       []TelemetryClient `json:"clients,omitempty"`
@@ -72,8 +70,7 @@ type ActivitySample struct {
 	// group. They are -1 if unknown.
 	LagRecords int64   `json:"lagRecords"`
 	LagSeconds float64 `json:"lagSeconds"`
-	// Brokers is the number of live brokers. A total over fewer lacks the samples of one that has stopped since. It is 0
-	// in the samples of 0.7.0, which also lack the next two fields.
+	// Brokers is the number of live brokers. A total over fewer lacks the samples of one that has stopped since.
 	Brokers int `json:"brokers,omitempty"`
 	// Coordinators is the number of partitions of __consumer_offsets that the lag is about: all, or that of the queried
 	// group. Coordinated is the number of those whose groups this broker has measured.

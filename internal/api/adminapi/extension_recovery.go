@@ -33,8 +33,7 @@ type StrandedShard struct {
 	Lost string `json:"lost,omitempty"`
 	// LostFrom has, for each of Partitions, the first offset that may be lost. It is empty if the survivor could not be asked.
 	LostFrom []int64 `json:"lostFrom,omitempty"`
-	// Losses has, for each of Partitions, the offsets that may be lost. It is empty where LostFrom is, and below feature
-	// level 11.
+	// Losses has, for each of Partitions, the offsets that may be lost. It is empty where LostFrom is.
 	Losses []PartitionLoss `json:"losses,omitempty"`
 	// WaitsFor are the brokers that are down but not declared lost, and may have records that Best lacks. The
 	// partitions are recovered only if there is none.

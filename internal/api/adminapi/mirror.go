@@ -35,7 +35,7 @@ type MirrorStatusRequest struct {
 type MirrorDefineRequest struct {
 	Job
 	Link MirrorLink `json:"mirror"`
-	// Options need feature level 7. A change without them keeps the present ones.
+	// Options are nil in a change that keeps the present ones.
 	Options *MirrorOptions `json:"options,omitempty"`
 	// Failback turns existing topics into mirrors.
 	Failback bool `json:"failback,omitempty"`
@@ -44,9 +44,9 @@ type MirrorDefineRequest struct {
 	DryRun bool `json:"dryRun,omitempty"`
 	// Accept is the Code of a failback's preview.
 	Accept string `json:"accept,omitempty"`
-	// FollowRetention gives the topics of a failback the source's retention and deletions. It needs feature level 8.
+	// FollowRetention gives the topics of a failback the source's retention and deletions.
 	FollowRetention bool `json:"followRetention,omitempty"`
-	// Rolling is the pattern of the topics whose writes are forwarded, and needs feature level 10. An empty one ends the
+	// Rolling is the pattern of the topics whose writes are forwarded. An empty one ends the
 	// forwarding and the waiting of groups. Nil keeps the present one.
 	Rolling *string `json:"rolling,omitempty"`
 }
@@ -116,8 +116,7 @@ type MirrorReport struct {
 	// Problems would keep a migration from finishing. Notes would not.
 	Problems []string `json:"problems,omitempty"`
 	Notes    []string `json:"notes,omitempty"`
-	// TopicProblems repeats the last of the Problems, which concern one topic each, by topic. The command line
-	// of 0.7.0 needs both.
+	// TopicProblems repeats the last of the Problems, which concern one topic each, by topic.
 	TopicProblems map[string]string `json:"topicProblems,omitempty"`
 	// Rolling is what a check has found about a migration by rolling deploy.
 	Rolling []MirrorRollingFinding `json:"rolling,omitempty"`

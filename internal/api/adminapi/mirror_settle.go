@@ -2,7 +2,7 @@ package adminapi
 
 import "millrace/internal/base/human"
 
-// CallMirrorSettle decides where a group of a rolling mirror continues. It needs feature level 11.
+// CallMirrorSettle decides where a group of a rolling mirror continues.
 const CallMirrorSettle Call[MirrorSettleRequest, MirrorReport] = "mirror.settle"
 
 // MirrorSettleRequest is the request of CallMirrorSettle.

@@ -36,7 +36,7 @@ type MirrorLogs struct {
 	Logs []MirrorLog `json:"logs"`
 }
 
-// MirrorLog is a partition's log start and history. Below feature level 8, the history has only the end.
+// MirrorLog is a partition's log start and history. A source below feature level 8 sends only the end.
 type MirrorLog struct {
 	Error   wire.ErrorCode  `json:"error,omitempty"`
 	Start   int64           `json:"startOffset"`

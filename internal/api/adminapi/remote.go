@@ -159,7 +159,7 @@ type RemoteFindings struct {
 	Partitions int   `json:"partitions"`
 	Objects    int   `json:"objects"`
 	Bytes      int64 `json:"bytes"`
-	// Orphans are the objects that the cluster does not know. Only brokers of release 0.1.0 delete any in a check.
+	// Orphans are the objects that the cluster does not know. A check deletes none.
 	Orphans     int            `json:"orphans"`
 	OrphanBytes int64          `json:"orphanBytes"`
 	Deleted     int            `json:"deleted"`

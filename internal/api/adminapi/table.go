@@ -133,7 +133,7 @@ type TableStatus struct {
 	Rows             int64  `json:"rows"`
 	Files            int64  `json:"files"`
 	Bytes            int64  `json:"bytes"`
-	// ErrorRows counts the rows that were written with a kafka_error. From feature level 9 on, an upsert table subtracts
+	// ErrorRows counts the rows that were written with a kafka_error. An upsert table subtracts
 	// those that it replaces. IncompleteRows is the part that lacks values which Debezium did not send.
 	ErrorRows      int64 `json:"errorRows"`
 	IncompleteRows int64 `json:"incompleteRows,omitempty"`

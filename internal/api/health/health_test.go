@@ -46,8 +46,7 @@ func kindsOf(problems []Problem) (names []string) {
 	return names
 }
 
-// TestOldClientSeesOnlyItsKinds reads a report as the command line of 0.3.0 does.
-func TestOldClientSeesOnlyItsKinds(t *testing.T) {
+func TestEveryKindSurvivesEncoding(t *testing.T) {
 	for _, k := range Kinds() {
 		if k.Severity == Blocker {
 			continue
@@ -59,7 +58,7 @@ func TestOldClientSeesOnlyItsKinds(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !strings.Contains(string(text), `"warnings":[`) {
-			t.Errorf("%s: got %s, want a list of warnings, which 0.7.0 needs", k.Name, text)
+			t.Errorf("%s: got %s, want a list of warnings", k.Name, text)
 		}
 		got, err := Decode(text)
 		if err != nil || got.Healthy != (k.Severity == Warning) || !slices.Equal(kindsOf(slices.Concat(got.Problems, got.Warnings)), []string{k.Name}) {
@@ -69,7 +68,7 @@ func TestOldClientSeesOnlyItsKinds(t *testing.T) {
 }
 
 func TestNewerKindKeepsItsExplanation(t *testing.T) {
-	r, err := Decode([]byte(`{"problems":[],"warnings":[],"newerProblems":[{"kind":"future","why":"cause","action":"remedy"}]}`))
+	r, err := Decode([]byte(`{"warnings":[],"problems":[{"kind":"future","why":"cause","action":"remedy"}]}`))
 	if err != nil || r.Healthy || len(r.Problems) != 1 || r.Problems[0].Cause != "cause" || r.Problems[0].Action != "remedy" {
 		t.Errorf("got %+v and %v, want the problem as the broker has explained it", r, err)
 	}

@@ -31,7 +31,7 @@ func openURL(address string, clock host.Clock, forRoute bool) (host.Bucket, erro
 	}
 	hasClass := u.Query().Has("storage-class") || u.Query().Has("access-tier")
 	switch {
-	case forRoute && hasClass && u.Scheme != "s3": // 0.3.0 accepted it for S3
+	case forRoute && hasClass && u.Scheme != "s3": // on S3, a bucket policy may demand a class
 		return nil, errors.New("the objects of replication always have the standard class: remove storage-class or access-tier")
 	case u.Scheme == "az":
 		return openAzure(u, clock)

@@ -8,7 +8,7 @@ import (
 )
 
 // AccessInfo returns the first response of a broker that discloses who the client is and how it authorizes. The result
-// is empty if none does, like Kafka and releases up to 0.7.0.
+// is empty if none does, like Kafka.
 func (k Client) AccessInfo(ctx context.Context, q adminapi.AccessQuery) (*adminapi.AccessInfo, error) {
 	ids, err := k.brokerIDs(ctx)
 	if err != nil {

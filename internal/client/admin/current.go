@@ -36,8 +36,8 @@ type confirmations struct {
 }
 
 // Current returns a client whose Request, ListACLs, ListQuotas and Users see every change that was acknowledged before
-// them, or fail. Otherwise any broker may respond, even one that lags or is cut off from the controller. Kafka and
-// brokers before 0.6.0 cannot confirm their metadata, and are believed.
+// them, or fail. Otherwise any broker may respond, even one that lags or is cut off from the controller. Kafka
+// cannot confirm its metadata, and is believed.
 func (k Client) Current() Client {
 	k.reads = currentReads{k: k}
 	return k
@@ -115,8 +115,8 @@ func (k Client) chooseBroker(ctx context.Context) (int32, error) {
 	return broker, err
 }
 
-// firstToConfirm asks the brokers concurrently, and returns the first that confirms its metadata, or else the first
-// that is too old for that. It returns another error than ErrUnconfirmed only if no broker has timed out.
+// firstToConfirm asks the brokers concurrently, and returns the first that confirms its metadata. It returns
+// another error than ErrUnconfirmed only if no broker has timed out.
 func (k Client) firstToConfirm(ctx context.Context, brokers ...int32) (int32, error) {
 	limited, cancel := optionalContext(ctx)
 	defer cancel()
@@ -124,7 +124,6 @@ func (k Client) firstToConfirm(ctx context.Context, brokers ...int32) (int32, er
 	for _, id := range brokers {
 		go func() { replies <- reply[int32]{id, k.confirm(limited, id)} }()
 	}
-	var old []int32
 	var failure error
 	for range brokers {
 		var r reply[int32]
@@ -136,17 +135,12 @@ func (k Client) firstToConfirm(ctx context.Context, brokers ...int32) (int32, er
 		switch {
 		case r.err == nil:
 			return r.value, nil
-		case adminapi.IsUnknown(r.err):
-			old = append(old, r.value)
 		case failure == nil || errors.Is(r.err, ErrUnconfirmed):
 			failure = r.err
 		}
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return 0, ctx.Err()
-	}
-	if len(old) > 0 {
-		return old[0], nil
 	}
 	return 0, cmp.Or(failure, ErrUnconfirmed)
 }

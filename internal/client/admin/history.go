@@ -118,16 +118,15 @@ func sampleAt(samples []adminapi.ActivitySample, from, to int64) (latest *admina
 // One is missing if it had no leader or its broker has stopped since, and may be in two while it moves.
 func totalLag(samples []*adminapi.ActivitySample) (records, seconds float64) {
 	var live, coordinators, coordinated int
-	unknown, counted := false, true
+	unknown := false
 	for _, s := range samples {
 		live, coordinators = max(live, s.Brokers), max(coordinators, s.Coordinators)
 		coordinated += s.Coordinated
-		counted = counted && s.Brokers > 0
 		unknown = unknown || s.LagRecords < 0
 		records, seconds = records+float64(max(s.LagRecords, 0)), max(seconds, s.LagSeconds)
 	}
 	complete := len(samples) >= max(live, 1)
-	if counted && coordinators > 0 {
+	if coordinators > 0 {
 		complete = coordinated == coordinators
 	}
 	if !complete || (unknown && records == 0) {

@@ -31,7 +31,6 @@ func wantValues(t *testing.T, what string, got []float64, want ...float64) {
 
 func TestHistoryMergesBrokers(t *testing.T) {
 	// Broker 2 samples at other times, and has started half an hour later. Broker 3 stopped sampling after ten minutes.
-	// The samples are those of 0.7.0, which do not count brokers.
 	h := Activity{1: steady(10000, 13600, 100), 2: steady(11807, 13600, 20), 3: steady(10000, 10600, 3)}.History()
 	if h.StepSeconds != 60 || h.End.Unix() != 13600 || len(h.Produced) != 61 {
 		t.Fatalf("got %d steps of %v s up to %d, want 61 of 60 s up to 13600", len(h.Produced), h.StepSeconds, h.End.Unix())

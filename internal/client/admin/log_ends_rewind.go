@@ -26,7 +26,7 @@ func elapsedSince(t time.Time) time.Duration {
 }
 
 // rewind returns the ends that a leader's partitions had at began. Millrace reports when its ends advanced, which leaves no
-// window. Other brokers, and Millrace up to 0.3.0, have only the timestamps of records.
+// window. Other brokers have only the timestamps of records.
 func (k Client) rewind(ctx context.Context, leader int32, began time.Time, partitions map[string][]int32) (LogEnds, error) {
 	present, err := k.listOffsetsAt(ctx, leader, partitions, latestTimestamp)
 	if err != nil {

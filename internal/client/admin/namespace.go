@@ -13,7 +13,7 @@ import (
 
 // ErrNoNamespaces is the error of a cluster that does not know namespaces.
 var ErrNoNamespaces error = &Error{
-	Kind: Rejected, Message: "the cluster does not support namespaces", Hint: "they need Millrace at feature level 13",
+	Kind: Rejected, Message: "the cluster does not support namespaces", Hint: "they need Millrace",
 }
 
 // callNamespaces makes a call that any broker serves. After Current, that broker has confirmed its metadata.

@@ -166,7 +166,6 @@ func (p *replayPosition) commit() (offset int64, metadata string) {
 	if !p.loose && len(uncopied) == len(p.uncopied) {
 		fields = append(fields, "exact")
 	}
-	// Release 0.7.0 reads this field only at the beginning.
 	return offset, strings.Join(slices.Insert(fields, 0, "uncopied "+uncopied.String()), ";")
 }
 

@@ -204,7 +204,7 @@ func (k Client) Top(ctx context.Context, q TopQuery) (*Top, error) {
 		case errors.Is(explained, kerr.TopicAuthorizationFailed):
 			return nil, TopicError{Topic: q.Topic, Err: explained}
 		case adminapi.IsUnknown(r.err):
-			missing = append(missing, MissingBroker{id, tooOldForTop})
+			missing = append(missing, MissingBroker{id, countsNoClients})
 		default:
 			missing = append(missing, MissingBroker{id, "it did not answer: " + human.RootCause(r.err).Error()})
 		}
@@ -216,7 +216,7 @@ func (k Client) Top(ctx context.Context, q TopQuery) (*Top, error) {
 	return newTop(q, reports, missing), nil
 }
 
-const tooOldForTop = "it is older than Millrace 0.7.0, and does not count clients"
+const countsNoClients = "it does not count clients"
 
 // topBrokers returns the brokers to ask, and those that are known to be down.
 func (k Client) topBrokers(ctx context.Context, wanted []int32) (ids []int32, down []MissingBroker, err error) {
@@ -252,7 +252,7 @@ func noTopError(missing []MissingBroker) error {
 	var notes []string
 	for _, m := range missing {
 		notes = append(notes, m.note())
-		if m.Reason != tooOldForTop {
+		if m.Reason != countsNoClients {
 			e.Kind, e.Hint = Unreachable, "see `millrace cluster describe`"
 		}
 	}

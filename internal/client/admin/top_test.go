@@ -37,7 +37,7 @@ func TestTopAddsRatesOfDifferentTimes(t *testing.T) {
 	top := newTop(TopQuery{}, map[int32]*adminapi.ClientsReport{
 		1: {Seconds: 10, Clients: []adminapi.ClientUsage{u}},
 		2: {Seconds: 15, Clients: []adminapi.ClientUsage{u}, Overflowed: true, Unattributed: adminapi.ClientCounts{Requests: 150}},
-	}, []MissingBroker{{3, tooOldForTop}})
+	}, []MissingBroker{{3, countsNoClients}})
 	c := top.Clients[0]
 	got := fmt.Sprintf("%v %d %.0f %.0f %.0f %.0f %s", c.Brokers, c.Connections, c.BytesIn, c.Topics[0].BytesIn, c.BatchBytes, c.ThrottleMs, c.Quota.Command)
 	if want := "[1 2] 2 10000000 10000000 600000 200 "; got != want {

@@ -14,7 +14,7 @@ import (
 )
 
 // HavePasswords reports for each user whether all its SCRAM credentials are of the given password. It needs ALTER on
-// the cluster, and a broker of Millrace after 0.7.0.
+// the cluster, and Kafka cannot do it.
 func (k Client) HavePasswords(ctx context.Context, passwords map[string]string) (map[string]bool, error) {
 	broker, err := k.ControllerID(ctx)
 	if err != nil {

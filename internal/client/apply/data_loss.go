@@ -15,7 +15,7 @@ import (
 
 // removal returns which changes of a config need consent because they can remove records.
 func removal(id ID) config.Removal {
-	// Disabling a table removes only records beyond the topic's own retention, and pipelines for 0.3.0 do it without consent.
+	// Disabling a table removes only records beyond the topic's own retention, which the operator has chosen.
 	if id.Key == config.TableEnable {
 		return config.Never
 	}

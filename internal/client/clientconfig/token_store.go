@@ -43,7 +43,7 @@ func newTokenStore(c *config.OpenIDClient, o loginOptions) tokenStore {
 		dir = filepath.Join(base, "millrace", "tokens")
 	}
 	key := fmt.Appendf(nil, "%q %q %q", c.Issuer, c.ClientID, c.Scopes)
-	if o.audience != "" || o.sendsIDToken { // other logins keep the file of release 0.3.0
+	if o.audience != "" || o.sendsIDToken { // stored tokens of other logins are named without these
 		key = fmt.Appendf(key, " %q %t", o.audience, o.sendsIDToken)
 	}
 	digest := sha256.Sum256(key)

@@ -29,18 +29,13 @@ func deletion(a Authorizer, subject string, permanent bool) (need permission, ve
 	return onSubject(a, access.Write, subject), "soft-delete"
 }
 
-func (s *Service) retireIDs(m *schemas.Image, subject string, records []schemas.Record) []schemas.Record {
-	withOrigin := s.options.RequireLevelThirteen != nil && s.options.RequireLevelThirteen() == nil
-	return m.RetireIDs(subject, records, withOrigin)
-}
-
 // DeleteSubject deletes all versions of a subject, and returns their numbers.
 func (s *Service) DeleteSubject(ctx context.Context, a Authorizer, subject string, permanent bool) (versions []int32, err error) {
 	subject = s.latest(ctx).Target(schemas.Canonical(subject))
 	need, verb := deletion(a, subject, permanent)
 	err = s.manage(ctx, a, need, fmt.Sprintf("%s subject %q", verb, subject), func(m *schemas.Image) (records []schemas.Record, err error) {
 		versions, records, err = m.DeleteSubject(subject, permanent)
-		return s.retireIDs(m, subject, records), nameReferrers(a, m, err)
+		return m.RetireIDs(subject, records), nameReferrers(a, m, err)
 	})
 	return versions, err
 }
@@ -54,7 +49,7 @@ func (s *Service) DeleteVersion(ctx context.Context, a Authorizer, subject strin
 	}
 	wrote, err := s.change(ctx, func(m *schemas.Image) (records []schemas.Record, err error) {
 		number, records, err = m.DeleteVersion(subject, version, permanent)
-		return s.retireIDs(m, subject, records), nameReferrers(a, m, err)
+		return m.RetireIDs(subject, records), nameReferrers(a, m, err)
 	})
 	if wrote {
 		need.audit(a, "%s version %d of subject %q", verb, number, subject)

@@ -36,8 +36,6 @@ type Service struct {
 type Options struct {
 	// OpenIDs serves a schema by its id or GUID to every user, not only to those who may read one of its versions.
 	OpenIDs bool
-	// RequireLevelThirteen returns an error below feature level 13. If it is nil, that level's formats are not written.
-	RequireLevelThirteen func() error
 	// Memory, if not nil, returns the broker's memory limit, which is not positive if there is none.
 	Memory func() int64
 }

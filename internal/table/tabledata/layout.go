@@ -34,8 +34,7 @@ type Layout struct {
 	Upsert bool `json:",omitempty"`
 	// Envelope is empty unless an upsert table follows the rules of feature level 9, which know Connect and Debezium.
 	Envelope Envelope `json:",omitempty"`
-	// RecordsWarnings keeps the evidence for AddedDefaults and AmbiguousFields, from feature level 11 on.
-	// Only Evolve needs it.
+	// RecordsWarnings keeps the evidence for AddedDefaults and AmbiguousFields. Only Evolve needs it.
 	RecordsWarnings bool `json:"-"`
 }
 

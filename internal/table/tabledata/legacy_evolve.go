@@ -8,8 +8,8 @@ import (
 	"millrace/internal/table/iceberg"
 )
 
-// evolution fits one source type into a layout by the legacy rules. They must not change: below feature level 8, brokers of
-// release 0.2.0 have to find the same columns, and verification repeats the rows that were written then.
+// evolution fits one source type into a layout by the legacy rules. They must not change: verification
+// repeats the rows that were written below feature level 8.
 type evolution struct {
 	plan
 	origins  map[int]origin

@@ -43,7 +43,7 @@ func (s *Service) report(c *core.Request, q *Query) (*Report, error) {
 	}
 	if q.Lag {
 		r.Lag = groups.SumLag(lag.Lags, func(l *groups.PartitionLag) bool { return l.Records() != 0 && visible(c, l) })
-		r.ListsUnknownLag, r.LagIncomplete = true, lag.Incomplete()
+		r.LagIncomplete = lag.Incomplete()
 	}
 	if q.Consumers {
 		r.Consumers = consumers(c, lag, q.Topics)

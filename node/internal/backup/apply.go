@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/catalog"
 	"millrace/node/config"
@@ -45,7 +44,6 @@ func (r *restoration) apply(owners []buckets.Owner) error {
 				return err
 			}
 		}
-		r.warnOfNamespaces()
 	}
 	if err := r.tasks.Each("backup.topic", len(r.m.Topics), parallel, func(i int) error {
 		return r.retry(func() error { return r.create(r.m.Topics[i], &r.report.Topics[i]) })
@@ -61,14 +59,6 @@ func (r *restoration) apply(owners []buckets.Owner) error {
 		r.skipAssignedIDs()
 	}
 	return err
-}
-
-// warnOfNamespaces warns if the feature level has kept the backup's namespaces from being restored.
-func (r *restoration) warnOfNamespaces() {
-	stored, err := catalog.Restore(r.settings, level.Newest)
-	if at := r.broker.Store.Level(); err == nil && stored.Namespaces.Len() > 0 && at < level.Thirteen {
-		r.warn("the backup's namespaces are left out: %s", level.Refusal(level.Thirteen, at))
-	}
 }
 
 // document returns the key of the restoreState in the cluster metadata.

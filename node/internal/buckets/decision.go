@@ -42,7 +42,7 @@ type Decision struct {
 	Reason Reason `json:"reason"`
 	// Prefixes name the objects: each is an upload's prefix, a topic's, or a whole name.
 	Prefixes []string `json:"prefixes"`
-	// Replaced means that other uploads have the records of these, after a merge or a repair. It needs feature level 11.
+	// Replaced means that other uploads have the records of these, after a merge or a repair.
 	Replaced bool `json:"replaced,omitempty"`
 	// Copies are numbers of backups. They name the extents that those backups have uploaded.
 	Copies []int32 `json:"copies,omitempty"`

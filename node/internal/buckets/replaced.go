@@ -12,7 +12,7 @@ import (
 	"millrace/partition/remote"
 )
 
-// callMayList asks a broker whether its replicas may still list any of some uploads. It needs feature level 11.
+// callMayList asks a broker whether its replicas may still list any of some uploads.
 const callMayList = store.FirstCall + 121
 
 // uploadsPerCall limits the size of a request of callMayList.

@@ -14,7 +14,7 @@ import (
 	"millrace/partition/remote"
 )
 
-// callAsideObjects asks a broker which objects its set-aside copies need. 0.4.0 does not know it.
+// callAsideObjects asks a broker which objects its set-aside copies need.
 const callAsideObjects = store.FirstCall + 120
 
 // asideObjects is the response to callAsideObjects.

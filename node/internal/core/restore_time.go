@@ -1,5 +1,5 @@
 package core
 
 // RestoreTimeDocument has the time at which the cluster was restored from a backup, in Unix milliseconds. The retention
-// of committed offsets begins no earlier. Releases up to 0.5.0 neither write nor read it.
+// of committed offsets begins no earlier.
 const RestoreTimeDocument = "backup/restore-time"

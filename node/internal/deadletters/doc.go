@@ -48,7 +48,7 @@
 //
 // # Peer call
 //
-// FirstCall+25, on the bulk stream, since level 6. z is a zigzag varint:
+// FirstCall+25, on the bulk stream. z is a zigzag varint:
 //
 //	request    version u8 (0) | topic id 16 | partition z | one record batch
 //	response   empty once the batch is acknowledged, otherwise: size limit z (0 unless the batch exceeds it) | the reason as text

@@ -41,7 +41,7 @@ const KeyType int8 = 0
 // callSubscription is the peer call that sends a subscriptionCall to a share group's coordinator.
 const callSubscription = store.FirstCall + 32
 
-// callTopics, from feature level 12, sends it a topicsCall.
+// callTopics sends it a topicsCall.
 const callTopics = store.FirstCall + 33
 
 // groupTypes are the types of groups, as ListGroups and the metrics name them.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"millrace/internal/base/human"
-	"millrace/internal/base/level"
 	"millrace/net/wire"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -55,9 +54,9 @@ func (g *OrderGuard) Check(image *catalog.Image, topic string) catalog.Result {
 		}
 		switch records, known := g.backlog(group.id, t); {
 		case records > 0:
-			return catalog.Result{Error: wire.ErrPolicyViolation, Message: g.refusal(image, group.id, topic, records)}
+			return catalog.Result{Error: wire.ErrPolicyViolation, Message: g.refusal(group.id, topic, records)}
 		case !known:
-			return catalog.Result{Error: wire.ErrRequestTimedOut, Message: g.refusal(image, group.id, topic, 0)}
+			return catalog.Result{Error: wire.ErrRequestTimedOut, Message: g.refusal(group.id, topic, 0)}
 		}
 	}
 	return catalog.Result{}
@@ -99,19 +98,16 @@ func (g *OrderGuard) backlog(group string, t *catalog.Topic) (records int64, kno
 }
 
 // refusal returns the message for a group's backlog, which is unknown if it is 0.
-func (g *OrderGuard) refusal(image *catalog.Image, group, topic string, records int64) string {
-	subject, argument := "an ordered share group that you may not describe", "GROUP"
+func (g *OrderGuard) refusal(group, topic string, records int64) string {
+	subject := "an ordered share group that you may not describe"
 	if g.request.Allowed(core.OnGroup(access.Describe, group), core.OnCluster(access.Describe)) {
-		subject, argument = "ordered share group "+human.Printable(group), human.ShellArgument(group, "GROUP")
+		subject = "ordered share group " + human.Printable(group)
 	}
 	has, remedy := "has "+human.Count(int(records), "unfinished record"), "pause the producers until its lag is 0"
 	if records == 0 {
 		has, remedy = "may have unfinished records", "retry when every partition has a leader"
 	}
 	consent := "topic " + topic + " --set " + config.ShareReordering + "=true"
-	if image.Level() < level.Thirteen {
-		consent = "group " + argument + " --set " + config.ShareOrder + "=none"
-	}
 	return fmt.Sprintf("%s %s, which new records of their keys could overtake in new partitions; "+
 		"%s, or accept that with `millrace config alter %s`", subject, has, remedy, consent)
 }

@@ -18,7 +18,7 @@ type (
 	}
 )
 
-// QueueTopics returns the names of the topics in which a share group has queues. It needs feature level 12.
+// QueueTopics returns the names of the topics in which a share group has queues.
 func (s *Service) QueueTopics(c *core.Request, image *catalog.Image, groupID string) ([]string, catalog.Result) {
 	defer c.EndWait(c.BeginWait())
 	listed := s.awaitTopics(groupID, Deadline(c))

@@ -16,7 +16,7 @@ type Copies struct {
 	Setter *access.Who
 }
 
-// anyUser is the principal of an unknown setter. Release 0.7.0 gives it what an ACL grants to every user.
+// anyUser is the principal of an unknown setter. It is stored, and is no user's name.
 const anyUser = "User:*"
 
 // IsUnknown reports whether a setter is that of AdoptCopies, which permits nothing.

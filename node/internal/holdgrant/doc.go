@@ -6,7 +6,7 @@
 //
 // # Documents
 //
-// They are in the cluster metadata from feature level 12. HASH is the SHA-256 of the group's ID, in hex.
+// They are in the cluster metadata. HASH is the SHA-256 of the group's ID, in hex.
 //
 //	hold/HASH          {"Bytes": the hold that was checked, "Setter": a principal, if the group had no topic}
 //	hold/HASH/TOPIC    the size that is permitted in that topic

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// reportPrefix begins the documents with the reports of a mirror's failovers. They need level 11.
+	// reportPrefix begins the documents with the reports of a mirror's failovers.
 	reportPrefix = "mirror-report/"
 	// A report above maxReportBytes is stored without its details, so that its size cannot fail a promotion.
 	maxReportBytes = 256 << 10

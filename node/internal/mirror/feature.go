@@ -23,13 +23,10 @@ const (
 	callProbe   = store.FirstCall + 43 // probeRequest to any broker, which tries the source
 	callOffsets = store.FirstCall + 44 // offsetsRequest to a group coordinator
 	callKeep    = store.FirstCall + 45 // keepRequest to the leader of a partition for truncated records
-	// Since level 7.
 	callFollow  = store.FirstCall + 55 // followRequest to a group coordinator
 	callInspect = store.FirstCall + 56 // inspectRequest to any broker
-	// Since level 8.
-	callFinish = store.FirstCall + 63 // finishRequest to the leader of a queue's partition
-	callQuery  = store.FirstCall + 64 // logQuery to the leader of a partition
-	// Since level 10.
+	callFinish  = store.FirstCall + 63 // finishRequest to the leader of a queue's partition
+	callQuery   = store.FirstCall + 64 // logQuery to the leader of a partition
 	callWaiting = store.FirstCall + 71 // waitingRequest to any broker
 )
 

@@ -7,14 +7,13 @@ import (
 	"strings"
 
 	"millrace/internal/base/human"
-	"millrace/internal/base/level"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/mirror/source"
 )
 
 // fencesPrefix, followed by a cluster's ID, is the document with the topics that failovers have fenced there by an
-// ACL, and when. It tells those ACLs from an operator's, so it outlives the mirrors as the ACLs do. It needs level 13.
+// ACL, and when. It tells those ACLs from an operator's, so it outlives the mirrors as the ACLs do.
 const fencesPrefix = "mirror-fences/"
 
 func (l *Link) recordedFences(image *catalog.Image) (since map[string]int64, version uint64) {
@@ -29,7 +28,7 @@ func (s *syncer) editFences(edit func(since map[string]int64)) error {
 	since, version := s.link.recordedFences(image)
 	before := maps.Clone(since)
 	edit(since)
-	if image.Level() < level.Thirteen || s.dryRun || maps.Equal(since, before) {
+	if s.dryRun || maps.Equal(since, before) {
 		return nil
 	}
 	c := catalog.NewDocument(fencesPrefix+s.link.Source.ClusterID, version, since)
@@ -85,17 +84,13 @@ func (s *syncer) forgetLiftedFences(entries []access.Entry) error {
 	})
 }
 
-// withoutOwnFences removes the ACLs by which this cluster has fenced the source. Below level 13 there is no record,
-// so any ACL of that form may be one, except at a Millrace source, which is fenced without ACLs.
+// withoutOwnFences removes the ACLs by which this cluster has fenced the source. A Millrace source is fenced
+// without ACLs.
 func (s *syncer) withoutOwnFences(image *catalog.Image, entries []access.Entry) []access.Entry {
 	recorded, _ := s.link.recordedFences(image)
 	return slices.DeleteFunc(entries, func(e access.Entry) bool {
 		if e != source.Fence(e.Name) || isWildcard(e) || s.millrace {
 			return false
-		}
-		if image.Level() < level.Thirteen && !image.Entries.Has(e) {
-			s.notef("ACL %v is not copied: below feature level 13 it counts as the fence of a failover", e)
-			return true
 		}
 		return recorded[e.Name] > 0
 	})

@@ -28,7 +28,7 @@ type followRequest struct {
 	DryRun  bool
 	// Survey asks only for the names of the groups.
 	Survey bool
-	// SharesOnly leaves the offsets of consumer groups alone. It needs level 8.
+	// SharesOnly leaves the offsets of consumer groups alone.
 	SharesOnly bool `json:",omitempty"`
 }
 
@@ -46,9 +46,9 @@ type followResponse struct {
 	Reset, InUse []string
 	// MirroredGroups have offsets in mirrored topics, and LocalGroups in those that are owned here.
 	MirroredGroups, LocalGroups []string
-	// Occupied groups have members, and those of Reading subscribe to a mirrored topic. Both need level 10.
+	// Occupied groups have members, and those of Reading subscribe to a mirrored topic.
 	Occupied, Reading []string `json:",omitempty"`
-	// Subscribed has the topics of each group of Occupied that are mirrored or have failed over. It needs level 11.
+	// Subscribed has the topics of each group of Occupied that are mirrored or have failed over.
 	Subscribed map[string][]string `json:",omitempty"`
 }
 

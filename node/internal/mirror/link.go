@@ -29,7 +29,6 @@ type Link struct {
 	RemovedSchemaID int32        `json:"removedSchemaId,omitempty"`
 	// Rolling is the pattern of the topics whose writes have been forwarded since RollingSince. Attempt is the
 	// cutover in progress, and Fences are the topics that attempts may have fenced without promoting them.
-	// All need level 10.
 	Rolling      string   `json:"rolling,omitempty"`
 	RollingSince int64    `json:"rollingSince,omitempty"`
 	Attempt      *attempt `json:"attempt,omitempty"`

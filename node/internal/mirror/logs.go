@@ -91,7 +91,7 @@ const (
 	queryTime
 	// queryOffsets asks a group coordinator for its committed offsets.
 	queryOffsets
-	// queryRetries asks how many of the first keys are those of batches from an offset on. It needs level 10.
+	// queryRetries asks how many of the first keys are those of batches from an offset on.
 	queryRetries
 )
 

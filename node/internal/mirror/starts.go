@@ -18,7 +18,7 @@ import (
 // by its auto.offset.reset, and `latest` would skip what has arrived in between. The controller therefore records such
 // partitions while they are assigned at the source (docs/decisions/0084).
 
-// startsPrefix begins the documents of the groups with such partitions. They need level 11.
+// startsPrefix begins the documents of the groups with such partitions.
 const startsPrefix = "mirror-starts/"
 
 // groupStarts is that document.

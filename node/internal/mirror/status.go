@@ -20,8 +20,6 @@ const sourceDeletedText = "it does not exist at the source: delete it here, or f
 type brokerStatus struct {
 	Topics []ledTopic
 	Synced *syncStatus
-	// Coded is always set. Without it, release 0.7.0 would derive the codes from the reasons.
-	Coded bool
 	// Held are the groups that wait, from the active controller.
 	Held []adminapi.MirrorMovingGroup `json:",omitempty"`
 	// Refused are the topics that clients could not create.
@@ -40,7 +38,6 @@ type ledTopic struct {
 
 // localStatus describes the partitions of a mirror that this broker leads.
 func (s *Service) localStatus(name *string) (status brokerStatus) {
-	status.Coded = true
 	image := s.broker.Store.Catalog()
 	r, running := s.runners.Load().Get(ordered.String(*name))
 	if running {

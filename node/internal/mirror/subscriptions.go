@@ -9,7 +9,7 @@ import (
 
 // subscriptionsPrefix, followed by a mirror's name, is the document with the topics to which each group has
 // subscribed here: mirrored ones in which it has no offset, and those that have failed over. A stopped group has no
-// subscription, so `mirror copy-back` would miss those topics. It needs level 11.
+// subscription, so `mirror copy-back` would miss those topics.
 const subscriptionsPrefix = "mirror-subscriptions/"
 
 // uncommittedSubscriptions returns that document and its version.

@@ -29,16 +29,15 @@ func TestOnlyRecordedFencesAreLeftOut(t *testing.T) {
 	prefixed.Pattern = access.Prefixed
 	all := []access.Entry{source.Fence("own"), source.Fence("frozen"), prefixed}
 	for _, c := range []struct {
-		level    level.Level
 		millrace bool
 		want     []access.Entry
-	}{{level.Thirteen, false, all[1:]}, {level.Twelve, false, all[2:]}, {level.Twelve, true, all}} {
+	}{{false, all[1:]}, {true, all}} {
 		s := &syncer{link: &Link{}, millrace: c.millrace}
 		image := new(catalog.Image)
-		image.Features = image.Features.Set(level.Feature, int16(c.level))
+		image.Features = image.Features.Set(level.Feature, int16(level.Oldest))
 		image, _ = catalog.Apply(image, 1, catalog.NewDocument(fencesPrefix, 0, map[string]int64{"own": 1}))
 		if got := s.withoutOwnFences(image, slices.Clone(all)); !slices.Equal(got, c.want) {
-			t.Errorf("level %d, Millrace %t: got %v, want %v", c.level, c.millrace, got, c.want)
+			t.Errorf("Millrace %t: got %v, want %v", c.millrace, got, c.want)
 		}
 	}
 }

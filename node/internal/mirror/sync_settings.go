@@ -87,7 +87,6 @@ func settingsOf(image *catalog.Image, l *Link) map[string]setting {
 	for _, n := range image.Namespaces.All {
 		all[fmt.Sprintf("namespace %q", n.Prefix)] = setting{
 			set: catalog.SetNamespace{Namespace: *n}, remove: catalog.DeleteNamespace{Prefix: n.Prefix},
-			since: level.Thirteen,
 		}
 	}
 	for _, r := range image.Resources.All {

@@ -2,7 +2,6 @@ package namespaces
 
 import (
 	"millrace/internal/api/adminapi"
-	"millrace/internal/base/level"
 	"millrace/internal/base/tasks"
 	"millrace/node/access"
 	"millrace/node/catalog"
@@ -36,8 +35,8 @@ func New(b *core.Broker, loads Surveyor) *Service {
 	s.Feature = core.Feature{
 		Name: "namespaces",
 		AdminCalls: []core.AdminCall{
-			core.AdminAudited(adminapi.CallNamespaceDeclare, alter, s.declare, auditDeclaration).Since(level.Thirteen),
-			core.AdminAudited(adminapi.CallNamespaceDelete, alter, s.delete, auditDeletion).Since(level.Thirteen),
+			core.AdminAudited(adminapi.CallNamespaceDeclare, alter, s.declare, auditDeclaration),
+			core.AdminAudited(adminapi.CallNamespaceDelete, alter, s.delete, auditDeletion),
 			core.Admin(adminapi.CallNamespaceList, core.OnCluster(access.Describe), s.list),
 			core.AdminPerResource(adminapi.CallNamespaceRefusal, core.Needs(access.Topic, access.Describe), s.refusal),
 			core.AdminPerResource(adminapi.CallNamespaceUsage,

@@ -22,6 +22,6 @@
 //
 // # Peer calls
 //
-// All are JSON, and are served since feature level 6: callRead (readRequest, chunk), callAppend (appendRequest, appendResult) and
+// All are JSON: callRead (readRequest, chunk), callAppend (appendRequest, appendResult) and
 // callOtherRegistry (no request, otherRegistry).
 package schemalog

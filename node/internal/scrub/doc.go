@@ -1,6 +1,6 @@
 // Package scrub schedules the passes in which a broker verifies its segments. Package store does the verification.
 //
-// A pass visits the partitions in the order of their IDs. Since feature level 11, the file "scrub" in the data
+// A pass visits the partitions in the order of their IDs. The file "scrub" in the data
 // directory has its position, so that it continues after a restart. All numbers are little-endian:
 //
 //	offset  size

@@ -121,8 +121,8 @@ func (s *Service) Valid(l *Login) bool {
 	return l.stamp != "" && l.stamp == s.stamp(&w, l)
 }
 
-// lacksSigningKey reports whether a login comes from a bearer token whose key is not among the issuer's known keys. A session that
-// release 0.3.0 sealed names no key, and lasts until its token expires.
+// lacksSigningKey reports whether a login comes from a bearer token whose key is not among the issuer's known keys. A
+// login that names no key lasts until its token expires.
 func (s *Service) lacksSigningKey(l *Login) bool {
 	key := l.identity.SigningKey
 	return key != "" && s.http.tokens != nil && !s.http.tokens.Keys.Load().Has(key)

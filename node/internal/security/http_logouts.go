@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// logoutDocuments, followed by a digest of a user's name, holds that user's logouts. It is written from level 8.
+	// logoutDocuments, followed by a digest of a user's name, holds that user's logouts.
 	logoutDocuments = "http/logouts/"
 	// The limits keep the documents below 8 MB, and one user from using the space of others.
 	maxLogoutsPerUser = 16

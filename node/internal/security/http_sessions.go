@@ -27,9 +27,9 @@ type session struct {
 	Issued  int64        `json:"i"`
 	// Nonce makes the MAC unique, so that it identifies the session.
 	Nonce []byte `json:"n"`
-	// SigningKey is that of a pasted bearer token. Release 0.3.0 ignores it.
+	// SigningKey is that of a pasted bearer token.
 	SigningKey string `json:"k,omitempty"`
-	// GroupsUnknown is nil in a session of release 0.7.0, which ignores it.
+	// GroupsUnknown is nil in a session that release 0.7.0 has sealed.
 	GroupsUnknown *bool `json:"g,omitempty"`
 }
 

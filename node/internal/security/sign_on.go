@@ -117,7 +117,7 @@ func (s *Service) admitBearer(o *config.OAuthTokens, user string, claims map[str
 		return fmt.Errorf("the name %.100q belongs to a user of this cluster; if this issuer may use it, add it to the listener's %s", user, config.TokenSharedUsers)
 	}
 	if o.Issuer != s.http.signOn.Issuer && claims[emailVerifiedClaim] == nil {
-		return nil // issuers for services and Entra ID's v1.0 tokens omit the claim, and release 0.3.0 accepted them
+		return nil // issuers for services and Entra ID's v1.0 tokens omit the claim
 	}
 	return checkEmail(user, o.Subject, claims)
 }

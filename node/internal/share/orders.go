@@ -57,6 +57,6 @@ type Leaders interface {
 	// Close deletes the queues. A queue or partition that does not exist is no error.
 	Close(keys []Key, epoch queue.Epoch, deadline host.Instant) []wire.ErrorCode
 	Positions(keys []Key, deadline host.Instant) []Position
-	// HTTPLocks counts the locks of HTTP workers, and with release ends them. It needs feature level 11.
+	// HTTPLocks counts the locks of HTTP workers, and with release ends them.
 	HTTPLocks(keys []Key, release bool, deadline host.Instant) []Locks
 }

@@ -36,6 +36,5 @@
 //
 // # Peer calls
 //
-// All are JSON. acknowledgeCall, orderCall and the keys of Positions need feature level 6, readyCall level 10, and
-// callSettle, callOpenAdded and callLocks level 11.
+// All are JSON.
 package shares

@@ -24,7 +24,7 @@ import (
 	"millrace/node/store"
 )
 
-// The peer calls, since level 7.
+// The peer calls.
 const (
 	callSurvey  = store.FirstCall + 57
 	callConvert = store.FirstCall + 58

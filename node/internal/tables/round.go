@@ -207,9 +207,9 @@ func (r *round) convert(partitions []partitionSurvey) []convertResponse {
 		responses[i] = r.convertOn(leaders[i], &convertRequest{
 			Topic: r.topicID, Cursors: cursors[leaders[i]], Name: r.name,
 			URL: r.backend.URL, Owner: r.ownerID, Prefix: r.state.DataPrefix(),
-			Layout: r.layout(), Raw: r.settings.Raw, Plain: r.settings.Plain, Count: true,
+			Layout: r.layout(), Raw: r.settings.Raw, Plain: r.settings.Plain,
 			Partitioning: r.partitioning(), Spec: r.tupleSpec(), Upsert: r.upsertRequest(cursors[leaders[i]]), Duration: r.workTime(),
-			CompactionGaps: !r.settings.Upsert && r.broker.Store.Level() >= level.Thirteen,
+			CompactionGaps: !r.settings.Upsert,
 		})
 		failures[i] = responses[i].Err()
 		return nil

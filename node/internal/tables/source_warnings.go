@@ -8,7 +8,6 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
-	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/internal/table/tabledata"
 	"millrace/node/access"
@@ -144,14 +143,13 @@ func (w sourceWarnings) ambiguity(topic string) string {
 		topic, quoteColumns(w.Ambiguous))
 }
 
-// incompleteRows describes the rows that lack large values, or returns "" if all are acknowledged. Below level 13 none
-// can be, so it describes none.
-func (s *Service) incompleteRows(topic string, w sourceWarnings, state *commit.State) string {
+// incompleteRows describes the rows that lack large values, or returns "" if all are acknowledged.
+func incompleteRows(topic string, w sourceWarnings, state *commit.State) string {
 	rows := state.Position.IncompleteRows
 	if w.Identity == identityOf(state) {
 		rows -= w.AcceptedIncomplete
 	}
-	if rows <= 0 || s.broker.Store.Level() < level.Thirteen {
+	if rows <= 0 {
 		return ""
 	}
 	return fmt.Sprintf("the table of %s has rows that lack large values: %d", topic, rows)
@@ -166,7 +164,7 @@ func (s *Service) acceptIncompleteRows(topic string, w *sourceWarnings) (warning
 	if err != nil || w.Identity != identityOf(state) {
 		return nil
 	}
-	if text := s.incompleteRows(topic, *w, state); text != "" {
+	if text := incompleteRows(topic, *w, state); text != "" {
 		w.AcceptedIncomplete, warnings = state.Position.IncompleteRows, []string{text}
 	}
 	return warnings

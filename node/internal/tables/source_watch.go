@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"slices"
 
-	"millrace/internal/base/level"
 	"millrace/internal/table/tabledata"
 	"millrace/node/catalog"
 	"millrace/node/internal/tables/commit"
@@ -45,8 +44,7 @@ func (r *round) checkSource() error {
 	if err != nil {
 		return err
 	}
-	countsIncomplete := position.IncompleteRows > 0 && r.broker.Store.Level() >= level.Thirteen
-	if len(position.Schemas) == 0 && len(ambiguous) == 0 && !countsIncomplete && version == 0 {
+	if len(position.Schemas) == 0 && len(ambiguous) == 0 && position.IncompleteRows <= 0 && version == 0 {
 		r.checkedWarnings = &stored
 		return nil
 	}

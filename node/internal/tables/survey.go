@@ -41,7 +41,7 @@ type partitionSurvey struct {
 	// Diverged means that the log has lost records which the table has. Error has the evidence.
 	Diverged bool            `json:",omitempty"`
 	History  history.History `json:",omitzero"`
-	// ExpiredEnd is the offset below which compaction may have removed tombstones. Release 0.5.0 and older omit it.
+	// ExpiredEnd is the offset below which compaction may have removed tombstones.
 	ExpiredEnd int64 `json:",omitempty"`
 }
 

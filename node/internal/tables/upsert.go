@@ -27,8 +27,6 @@ type upsertRequest struct {
 	KeyFormats []tabledata.KeyFormat `json:",omitempty"`
 	// Identity is that of the position. The worker updates it with each set.
 	Identity tabledata.Identity `json:",omitempty"`
-	// WatchSource asks for the evidence of sourceWarnings. It is always set, for release 0.7.0.
-	WatchSource bool `json:",omitempty"`
 }
 
 func (q *upsertRequest) keys() tabledata.KeyIdentity { return q.Mode.KeyIdentity(q.KeyFormats) }
@@ -89,7 +87,6 @@ func (r *round) upsertRequest(cursors []cursor) *upsertRequest {
 	}
 	q := &upsertRequest{Mode: r.mode(), Files: map[int32]commit.PartitionFiles{}, KeyFormats: r.state.Position.KeyFormats}
 	q.Identity = r.state.Position.Identity
-	q.WatchSource = true
 	for _, at := range cursors {
 		q.Files[at.Partition] = r.files[at.Partition]
 	}

@@ -132,7 +132,7 @@ func (s *verifyStep) plan() (*adminapi.TableVerifyResponse, error) {
 	r := &adminapi.TableVerifyResponse{Identity: s.identity()}
 	warnings := warningsOf(s.broker.Store.Catalog(), t.Name)
 	r.Warnings = warnings.texts(t.Name)
-	if text := s.incompleteRows(t.Name, warnings, s.state); text != "" {
+	if text := incompleteRows(t.Name, warnings, s.state); text != "" {
 		r.Warnings = append(r.Warnings, text+"; "+health.TableIncompleteRows.Action)
 	}
 	r.GapOffsets = s.state.Position.Missing

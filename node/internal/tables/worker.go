@@ -37,9 +37,7 @@ type convertRequest struct {
 	Plain              bool `json:",omitempty"`
 	Partitioning       string
 	Upsert             *upsertRequest `json:",omitempty"`
-	// Count asks for all of commit.RowCounts. It is always set, for release 0.7.0.
-	Count bool `json:",omitempty"`
-	// CompactionGaps asks for a gap where the log lacks offsets, in an appending table from feature level 13 on.
+	// CompactionGaps asks for a gap where the log lacks offsets, in an appending table.
 	CompactionGaps bool `json:",omitempty"`
 	// Spec, if not nil, takes the place of Partitioning.
 	Spec *iceberg.PartitionSpec `json:",omitempty"`

@@ -22,7 +22,7 @@ const (
 	callLocalStart = store.FirstCall + 40
 	// callUploads asks a partition's leader for all uploads that it knows.
 	callUploads = store.FirstCall + 47
-	// callRetired asks a broker for the deletions that it has yet to record. 0.4.0 does not know it.
+	// callRetired asks a broker for the deletions that it has yet to record.
 	callRetired = store.FirstCall + 140
 )
 

@@ -64,7 +64,7 @@ func (m *manualMarker) end(name string, index int32) wire.ErrorCode {
 	if _, code := b.Cluster.Lookup(topic.ID, index); code != wire.ErrNone {
 		return code
 	}
-	if q.ProducerId < 0 { // a replica of release 0.1.0 could not restart after such a marker
+	if q.ProducerId < 0 { // no producer has such an id, so the marker would end no transaction
 		return wire.ErrInvalidRequest
 	}
 	defer m.req.EndWait(m.req.BeginWait())

@@ -45,7 +45,7 @@
 //
 // # Torn transactions
 //
-// After a return to snapshots, a coordinator and a partition may be from different moments. From feature level 9 on, the
+// After a return to snapshots, a coordinator and a partition may be from different moments. The
 // batch that completes a transaction therefore has a receipt for each of its partitions: where that log ended once it had
 // the marker (receipts.go). A new leader compares each partition with its receipt, before it sends a marker there
 // (tears.go). docs/decisions/0056 has the reasons.

@@ -11,7 +11,7 @@ import (
 	"millrace/net/wire"
 )
 
-// A receipt is a record of __transaction_state, from feature level 9 on. Numbers are big endian, and u is an unsigned varint.
+// A receipt is a record of __transaction_state. Numbers are big endian, and u is an unsigned varint.
 //
 //	key     19794 i16 | topic id, 16 bytes | partition i32
 //	value   version 0 i8 | end i64 | history u64 | import u64 | coordinator epoch i32 | tear, if any

@@ -23,9 +23,6 @@ var (
 	ExemptProducerClock = forgive("producer-clock", O11,
 		"Wall clocks are corrected before the producers that must expire begin to write.",
 		limit("reliability.md#broker-network-and-clock-failures", "stay longer by the clock's error"))
-	ExemptUnreachableReplica = forgive("unreachable-replica", O16,
-		"Below feature level 13, an expired KafkaJS producer does not write while a broker is down.",
-		limit("exactly-once.md#idempotent-producers", "while a replica does not respond"))
 	ExemptGapWithoutIdempotence = forgive("gap-without-idempotence", O15,
 		"After an election or an error other than overload, the batches of a connection may have a gap.",
 		limit("exactly-once.md", "no duplicates or reordering from a producer's retries"))

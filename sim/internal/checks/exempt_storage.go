@@ -115,9 +115,6 @@ var (
 		"A table may have gaps after a disk was short of space.",
 		limit("table-lifecycle.md#what-waits-for-a-table",
 			"they exceed `table.retention.hold.bytes` in a partition, or a disk is low"))
-	ExemptUnrecordedCompaction = forgive("unrecorded-compaction", I7,
-		"After an upgrade from below feature level 13, a table may lack superseded records without a recorded gap.",
-		limit("table-lifecycle.md#gaps", "Below feature level 13, compaction leaves no recorded gap"))
 	ExemptPurgeByClock = forgive("purge-by-clock", I7,
 		"After a jump of a wall clock, a topic's purge need not wait for its table.",
 		limit("table-lifecycle.md#what-waits-for-a-table",

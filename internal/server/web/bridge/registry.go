@@ -9,8 +9,7 @@ import (
 // broker has started.
 func NewRegistry(broker func() *node.Broker, openIDs bool) *registry.Service {
 	return registry.OnStore(func() registry.Store { return broker().Schemas() }, registry.Options{
-		OpenIDs:              openIDs,
-		Memory:               func() int64 { return broker().Gateway().MemoryLimit() },
-		RequireLevelThirteen: func() error { return broker().Gateway().RequireLevelThirteen() },
+		OpenIDs: openIDs,
+		Memory:  func() int64 { return broker().Gateway().MemoryLimit() },
 	})
 }

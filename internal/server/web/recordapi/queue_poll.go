@@ -93,7 +93,7 @@ func (p *leaderPoll) interests(lane int) (list []*interest) {
 }
 
 // fetch asks for no records, which waits until there are some and locks none. It returns their number by topic, which
-// is 0 for a topic with an error, and from a leader of release 0.5.0.
+// is 0 for a topic with an error.
 func (p *leaderPoll) fetch(lane int, list []*interest) (map[[16]byte]int, error) {
 	m, wait := p.member, longPoll
 	if lane == shortLane {

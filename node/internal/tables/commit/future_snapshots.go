@@ -10,7 +10,7 @@ import (
 
 // localTimeKey is in the summary of a snapshot that was dated by the voters, because the controller's clock was far
 // ahead of theirs. It has that clock's time in milliseconds, so that the snapshot does not expire early if the voters
-// were wrong. Clocks are compared from feature level 11 on.
+// were wrong.
 const localTimeKey = "millrace.local-time-ms"
 
 // date sets the time of the draft's snapshot.

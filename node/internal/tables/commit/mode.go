@@ -13,7 +13,6 @@ type Mode struct {
 	name, envelope, key string
 }
 
-// The modes besides Appends exist from feature level 8 on.
 var (
 	// Appends gives each record a row.
 	Appends = Mode{}

@@ -30,7 +30,7 @@
 //	                               removed producers; 0 leaves its list unchanged
 //	command (kind 7, 8 + n bytes)  7 | 0 | 0 u16 | n u32 | n bytes for the Machine
 //
-// Kinds from 16 on begin with a common head of 40 bytes. Migration records are written from feature level 4 on.
+// Kinds from 16 on begin with a common head of 40 bytes.
 //
 //	0  kind | flags | 0 u16 | bytes of the record, with this head u32
 //	8  partition i32 | 0 u32 | topic id 16 | number of the move that it belongs to u64

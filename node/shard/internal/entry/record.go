@@ -99,7 +99,7 @@ type Record struct {
 	Number uint64
 	Last   bool
 	// KeepExpired is how many expired producers each partition remembers after an expire or evict record. 0, which is
-	// all that level 12 stores, leaves them as they are.
+	// all that entries below level 13 have, leaves them as they are.
 	KeepExpired uint16
 }
 

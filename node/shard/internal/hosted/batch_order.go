@@ -43,8 +43,8 @@ func (a *Admitter) noteRejection(q *Request) {
 }
 
 // noteExpired gives Options.Rejections the next sequences of the producers that have been idle since cutoff, before
-// they are discarded. That covers those which the partition's own list of expired producers lacks: it is limited, and
-// empty at level 12. The limit keeps one partition with a flood of producers from displacing all others.
+// they are discarded. That covers those which the partition's own list of expired producers lacks, because it is
+// limited. The limit keeps one partition with a flood of producers from displacing all others.
 func (s *Partitions) noteExpired(p *hostedPartition, cutoff int64) {
 	var next []batchorder.Batch
 	for _, idle := range p.log.Producers().Idle(cutoff, limits.ExpiredProducers.On(s.host)) {

@@ -3,7 +3,6 @@ package hosted
 import (
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/limits"
 	"millrace/node/host"
 	"millrace/node/shard/internal/entry"
@@ -135,7 +134,7 @@ const minKeptExpired = 64
 // keepExpired returns Record.KeepExpired for a new record. The leader decides, so that all replicas keep the same ones.
 func (a *Admitter) keepExpired(kind uint8) uint16 {
 	discards := kind == entry.KindExpire || kind == entry.KindEvict || kind == entry.KindEvictFuture
-	if !discards || a.o.level() < level.Thirteen {
+	if !discards {
 		return 0
 	}
 	limit := limits.ExpiredProducers.On(a.host)

@@ -3,8 +3,6 @@ package hosted
 import (
 	"testing"
 
-	"millrace/internal/base/level"
-	"millrace/node/host"
 	"millrace/node/host/machine"
 	"millrace/node/shard/internal/entry"
 	"millrace/partition"
@@ -17,20 +15,16 @@ func TestLeaderBoundsExpiredProducers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		at    level.Level
 		kind  uint8
 		bytes int64
 		want  uint16
 	}{
-		{level.Twelve, entry.KindExpire, 0, 0},
-		{level.Twelve, entry.KindEvict, 0, 0},
-		{level.Thirteen, entry.KindLogStart, 0, 0},
-		{level.Thirteen, entry.KindExpire, walBytes / 16, 4096},
-		{level.Thirteen, entry.KindEvictFuture, 0, 4096},
-		{level.Thirteen, entry.KindEvict, walBytes/16 + 1, 64},
+		{entry.KindLogStart, 0, 0},
+		{entry.KindExpire, walBytes / 16, 4096},
+		{entry.KindEvictFuture, 0, 4096},
+		{entry.KindEvict, walBytes/16 + 1, 64},
 	} {
 		a := Admitter{host: h, o: &Options{State: NewStateBudget(h.Tasks, walBytes, nil)}}
-		a.o.Level = host.NewSnapshot(h.Tasks, &c.at)
 		a.o.State.charge(&hostedPartition{}, chargeFor(partition.StateSize{Expired: c.bytes}, 0))
 		data := (&entry.Record{Kind: c.kind, KeepExpired: a.keepExpired(c.kind)}).AppendTo(entry.Begin(nil, 0))
 		entry.End(data, 1)

@@ -29,12 +29,12 @@
 //
 // The calls, in the notation of package store:
 //
-//	call 12, capture      since level 11: as call 16, with flags (1 seal, 2 roll, 4 state) | the caller's end z |
+//	call 12, capture      as call 16, with flags (1 seal, 2 roll, 4 state) | the caller's end z |
 //	                      version of its state u; response: for each, all z: bytes missing | unapplied | of state |
 //	                      ns since the seal | chunks | version | producers | queues | ranges; then as call 16
-//	call 13, progress at  since level 11: as call 12; response as call 17, but complete only up to that end
-//	call 14, state        since level 11: as call 12, with the number of a chunk as end; response: the chunk
-//	call 15, copied       since level 11: as call 18; response: status
+//	call 13, progress at  as call 12; response as call 17, but complete only up to that end
+//	call 14, state        as call 12, with the number of a chunk as end; response: the chunk
+//	call 15, copied       as call 18; response: status
 //	call 16, source       version u8 (0) | the shard that partitions leave u | count u, { topic id 16 | index z | number of the move u |
 //	                      1 to seal it u8 } ...; response: version u8 (0) | count u, { shard.Stage u8; unless it is 0: leader epoch z |
 //	                      partition.Manifest b } ...

@@ -28,7 +28,7 @@
 //	call 33, range        version u8 (1) | shard u | topic id 16 | index z | base z | generation z | position z (-1: of the batch that
 //	                      holds the offset) | offset z | bytes z; response: status, position z, whole batches
 //	call 34, suspect      as call 33: the data received from that file was corrupt; response: status
-//	call 36, segments     call 32 since level 2: the segments are sections
-//	call 37, holes        since level 11: as call 32; response: status, a holes.Report
+//	call 36, segments     as call 32, but the segments are sections
+//	call 37, holes        as call 32; response: status, a holes.Report
 //	                      status: version u8 (1) | 0 ok, 1 the partition is not here, 2 the file has changed
 package repair

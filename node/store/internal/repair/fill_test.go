@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/diskspace"
@@ -30,7 +29,6 @@ type replica struct {
 
 func (*replica) Catalog() *catalog.Image               { return &catalog.Image{} }
 func (*replica) PeekCatalog() *catalog.Image           { return &catalog.Image{} }
-func (*replica) Level() level.Level                    { return level.Newest }
 func (*replica) CountFetched(partition.ID, int32, int) {}
 
 func withReplica(t *testing.T, do func(*replica) error) {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
 	"millrace/node/host"
@@ -57,7 +56,7 @@ func (k *Keeper) RemoveLeftovers(
 		if hosted[path] {
 			continue
 		}
-		own := !k.recordsDrops() || path == shard.SparesDir || dropped[dir] || knows(topicOf(dir))
+		own := path == shard.SparesDir || dropped[dir] || knows(topicOf(dir))
 		if !own {
 			// This removes only an empty directory. Listing it would make the disk watch it, and fail once it is moved.
 			if k.o.Host.Disk.Remove(path) != nil {
@@ -74,9 +73,6 @@ func (k *Keeper) RemoveLeftovers(
 	k.unknown.Store(&unknown)
 	return nil
 }
-
-// recordsDrops reports whether the file droppedName is kept. Without it, a purged topic looks like an unknown one.
-func (k *Keeper) recordsDrops() bool { return k.o.Node.Level() >= level.Thirteen }
 
 // partitionDirectories returns the sorted names of the partition directories. It omits other entries, such as
 // lost+found if the partitions have their own file system.
@@ -120,7 +116,7 @@ func (k *Keeper) RecordDrops(all []*shard.Captured) error {
 	for _, captured := range all {
 		added = append(added, captured.DroppedDirectories()...)
 	}
-	if len(added) == 0 || !k.recordsDrops() {
+	if len(added) == 0 {
 		return nil
 	}
 	dirs, err := k.partitionDirectories()

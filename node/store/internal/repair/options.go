@@ -3,7 +3,6 @@ package repair
 import (
 	"time"
 
-	"millrace/internal/base/level"
 	"millrace/internal/base/loglimit"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
@@ -21,7 +20,6 @@ type Node interface {
 	Catalog() *catalog.Image
 	PeekCatalog() *catalog.Image
 	Change(c catalog.Command, deadline host.Instant) catalog.Result
-	Level() level.Level
 	Leader(shard uint64) (shard.Leader, bool)
 	Alive(node int32) bool
 	Demoted(node int32) bool

@@ -22,7 +22,7 @@
 //	call 20, survivor     version u8 (0) | shard u; response: version u8 (0) | replica u | fence that it has promised to obey u |
 //	                      u8: 1 lost its log, 2 dropped a tail | term and index of the last entry, both u | partitions that lack records:
 //	                      count u, { topic id 16 | index z | missing offsets z } ...
-//	call 21, intact       since level 6: as call 20; response: version u8 (0) | count u, { topic id 16 | index z | offset below which
-//	                      the replica has all committed records z } ...; since level 11 the request may end with u8 (1), which
+//	call 21, intact       as call 20; response: version u8 (0) | count u, { topic id 16 | index z | offset below which
+//	                      the replica has all committed records z } ...; the request may end with u8 (1), which
 //	                      adds to each partition: high watermark z | count u, { a hole's start z | end z } ...
 package rescue
