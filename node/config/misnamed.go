@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -20,15 +21,103 @@ func CheckMisnamed(name string) error {
 	return nil
 }
 
+// CheckSetting is CheckMisnamed for a start with the given properties. It accepts a setting that would change nothing
+// under its right name, because the config that it means has that value already.
+func CheckSetting(name, value string, properties map[string]string) error {
+	err := CheckMisnamed(name)
+	if err == nil || changesNothing(name, trim(value), properties) {
+		return nil
+	}
+	return err
+}
+
+// changesNothing judges only a name whose meaning is certain. log.retention.days, for example, is near a config with
+// another unit, whose equal value would prove nothing.
+func changesNothing(name, value string, properties map[string]string) bool {
+	if k := cmp.Or(TopicKey(name), GroupKey(name)); k != nil {
+		return k.inherits(value, properties)
+	}
+	if meant := misspelled(name); meant != "" {
+		return brokerHas(meant, value, properties)
+	}
+	k := nearRemovalKey(name, topicKeys, typo)
+	return k != nil && k.inherits(value, properties)
+}
+
+// inherits reports whether a topic or group without overrides has a value.
+func (k *Key) inherits(value string, properties map[string]string) bool {
+	static := Map{}
+	for _, f := range k.Brokers {
+		given, set := properties[f.name]
+		if !set {
+			continue
+		}
+		if _, err := strconv.ParseInt(trim(given), 10, 64); err != nil && f.factor > 1 { // it cannot be converted
+			return false
+		}
+		static[f.name] = trim(given)
+	}
+	layers := Layers{Static: static}
+	if TopicKey(k.Name) == nil {
+		return k.sameValue(layers.Group(Map{}).String(k.Name), value)
+	}
+	inherited, ok := layers.topic(k, Map{})
+	return ok && k.sameValue(inherited.Value, value)
+}
+
+// brokerHas reports whether a broker config has a value.
+func brokerHas(name, value string, properties map[string]string) bool {
+	k := BrokerKey(name)
+	given, set := properties[name]
+	switch {
+	case set && k == nil:
+		return trim(given) == value
+	case set:
+		return k.sameValue(trim(given), value)
+	case k == nil:
+		return false
+	}
+	for i := range topicKeys {
+		t := &topicKeys[i]
+		if at := slices.Index(t.BrokerNames(), name); at >= 0 {
+			if factor := t.Brokers[at].factor; factor > 1 {
+				_, err := k.Canonical(value)
+				return err == nil && t.inherits(scale(value, factor), properties)
+			}
+			return t.inherits(value, properties)
+		}
+	}
+	// Flags and the variables of images have other defaults for directories, listeners and security.
+	hasPlainDefault := !k.Null && k.Kind != String && k.Kind != List && !Security(name)
+	return hasPlainDefault && k.sameValue(k.Default, value)
+}
+
+func (k *Key) sameValue(a, b string) bool {
+	x, errA := k.Canonical(a)
+	y, errB := k.Canonical(b)
+	if errA != nil || errB != nil { // they may be references to a config provider
+		return a == b
+	}
+	return x == y || (strings.HasSuffix(k.Name, "cleanup.policy") && SameSet(x, y))
+}
+
+// misspelled returns the broker config of which a name is another spelling or a typo, or "".
+func misspelled(name string) string {
+	return cmp.Or(Spelled(name), mistyped(name, brokerKeys), regrouped(name))
+}
+
+// MeansClusterID reports whether a name that is no broker config is evidently meant to pin the cluster's ID.
+func MeansClusterID(name string) bool { return distance(letters(name), "clusterid") <= 1 }
+
 // adviseOnName returns what to write instead of an unknown name, or "" if the name resembles no setting.
 func adviseOnName(name string) string {
 	if k := cmp.Or(TopicKey(name), GroupKey(name)); k != nil {
 		return adviseOnResourceKey(k)
 	}
-	if meant := cmp.Or(Spelled(name), mistyped(name, brokerKeys), regrouped(name)); meant != "" {
+	if meant := misspelled(name); meant != "" {
 		return "did you mean " + meant + "?"
 	}
-	if distance(letters(name), "clusterid") <= 1 {
+	if MeansClusterID(name) {
 		return "to pin the broker to its cluster, use --cluster-id or MILLRACE_CLUSTER_ID"
 	}
 	if k := nearRemovalKey(name, topicKeys, typo); k != nil {

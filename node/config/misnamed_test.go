@@ -50,3 +50,43 @@ func TestOtherNamesAreNotMisnamed(t *testing.T) {
 		}
 	}
 }
+
+func TestMisnamedSettingPassesIfItChangesNothing(t *testing.T) {
+	for text, passes := range map[string]bool{
+		"max.message.bytes=5242880 message.max.bytes=5242880":             true,
+		"max.message.bytes=5242880":                                       false,
+		"cleanup.policy=delete":                                           true,
+		"cleanup.policy=delete log.cleanup.policy=compact":                false,
+		"cleanup.policy=delete,compact log.cleanup.policy=compact,delete": true,
+		"retention.ms=7200000 log.retention.ms=7200000":                   true,
+		"retention.ms=7200000 log.retention.hours=2":                      true,
+		"retention.ms=7200000 log.retention.hours=2 log.retention.ms=5":   false,
+		"retention.ms=604800000":                                          true,
+		"retention.ms=-1":                                                 false,
+		"retention.ms=-1 log.retention.hours=${env:HOURS}":                false,
+		"retention.byte=-1":                                               true,
+		"remote.log.copy.disable=false":                                   true,
+		"share.auto.offset.reset=latest":                                  true,
+		"share.auto.offset.reset=earliest":                                false,
+		"log.retention.hour=168":                                          true,
+		"log.retention.hour=168 log.retention.ms=5":                       false,
+		"log.retention.hour=ever log.retention.ms=-1":                     false,
+		"num.partition=3 num.partitions=3":                                true,
+		"num.partition=3":                                                 false,
+		"auto.create.topic.enable=TRUE":                                   true,
+		"log.retention.days=168":                                          false,
+		"log.retention.days=-1":                                           false,
+	} {
+		properties, err := ParseProperties([]byte(strings.ReplaceAll(text, " ", "\n")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		name, value, _ := strings.Cut(strings.Fields(text)[0], "=")
+		if CheckMisnamed(name) == nil {
+			t.Errorf("%s: got no error for the name alone, want one", text)
+		}
+		if err := CheckSetting(name, value, properties); (err == nil) != passes {
+			t.Errorf("%s: got %v, want passes=%t", text, err, passes)
+		}
+	}
+}

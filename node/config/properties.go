@@ -59,13 +59,13 @@ func resolveJavaEscapes(text string) (resolved string, err error) {
 
 // CheckProperties returns the known properties in canonical form, and the sorted names that Millrace does not
 // use: Kafka's (see ForeignKey) and unknown ones, which may belong to a plugin. It is an error if a known
-// name has an invalid value, or if CheckMisnamed refuses a name.
+// name has an invalid value, or if CheckSetting refuses a setting.
 func CheckProperties(values map[string]string) (known map[string]string, unknown []string, err error) {
 	known = make(map[string]string)
 	for _, name := range sortedNames(values) {
 		k := BrokerKey(name)
 		if k == nil {
-			if err := CheckMisnamed(name); err != nil {
+			if err := CheckSetting(name, values[name], values); err != nil {
 				return nil, nil, err
 			}
 			unknown = append(unknown, name)

@@ -80,17 +80,24 @@ func (e Environment) Configs() []settings.Setting {
 	return append(plain, bitnami...)
 }
 
-// Check refuses misspelled variables, and those that need a shell.
+// Check refuses the variables that need a shell.
 func (e Environment) Check() error {
 	for _, variable := range e.names() {
 		if plain, ok := strings.CutSuffix(variable, "_COMMAND"); ok {
 			return fmt.Errorf("%s: commands are not run, because there is no shell; remove it, and give the value in %s", variable, plain)
 		}
-		if err := config.CheckMisnamed(configName(variable)); err != nil {
-			return fmt.Errorf("%s: %w", variable, err)
-		}
 	}
 	return nil
+}
+
+// Misnamed returns the variables that are evidently meant as a setting, but are no broker config.
+func (e Environment) Misnamed() (all []settings.Setting) {
+	for _, variable := range e.names() {
+		if name := configName(variable); config.CheckMisnamed(name) != nil {
+			all = append(all, settings.Setting{Name: name, Value: e.variables[variable], Source: variable})
+		}
+	}
+	return all
 }
 
 // reportUnused records the variables that are neither configs nor were taken.

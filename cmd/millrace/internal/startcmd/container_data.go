@@ -128,7 +128,7 @@ func (o options) earlierDirectories() []string {
 		return nil
 	}
 	o.env.kafka, o.data = kafkaimage.Environment{}, defaultData
-	set, err := o.properties()
+	set, _, err := o.merge()
 	if err != nil {
 		return nil
 	}

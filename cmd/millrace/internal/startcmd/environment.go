@@ -33,6 +33,8 @@ var clientVariables = []string{cli.BrokersVariable, cli.ClientConfigVariable, cl
 type environment struct {
 	// configs are the broker configs of the MILLRACE_ variables.
 	configs []settings.Setting
+	// misnamed are the variables that are meant as a setting, but are no broker config; see checkMisnamed.
+	misnamed []settings.Setting
 	// kafka has the variables of Kafka's images if they count.
 	kafka kafkaimage.Environment
 	// flagSources has the variable that has set a flag, by the flag's name.
@@ -57,7 +59,7 @@ func (o *options) readEnvironment(flags *pflag.FlagSet, variables []string) erro
 		}
 		return nil
 	}
-	o.env.kafka = kafka
+	o.env.kafka, o.env.misnamed = kafka, append(o.env.misnamed, kafka.Misnamed()...)
 	if err := kafka.Check(); err != nil {
 		return err
 	}
@@ -82,7 +84,7 @@ func (o *options) readOwnVariables(flags *pflag.FlagSet, variables []string) err
 	flags.VisitAll(func(f *pflag.Flag) {
 		flagOf[environmentPrefix+strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))] = f.Name
 	})
-	var unknown []string
+	var unknown []settings.Setting
 	for _, v := range slices.Sorted(slices.Values(variables)) {
 		name, value, _ := strings.Cut(v, "=")
 		rest, ours := strings.CutPrefix(name, environmentPrefix)
@@ -100,15 +102,21 @@ func (o *options) readOwnVariables(flags *pflag.FlagSet, variables []string) err
 		case key != "port" && config.KafkaName(key):
 			o.env.configs = append(o.env.configs, settings.Setting{Name: key, Value: value, Source: name})
 		default:
-			unknown = append(unknown, name)
+			unknown = append(unknown, settings.Setting{Name: key, Value: value, Source: name})
 		}
 	}
-	for _, name := range unknown {
-		if err := checkUnknownVariable(name, flagOf, flags); err != nil {
+	for _, v := range unknown {
+		if err := checkUnknownVariable(v.Source, flagOf, flags); err != nil {
 			return err
 		}
+		misnamed := config.CheckMisnamed(v.Name) != nil
+		if misnamed {
+			o.env.misnamed = append(o.env.misnamed, v)
+		}
 		// Outside a container, scripts and unit files have variables of their own with this prefix.
-		o.env.unused = append(o.env.unused, settings.Unused{Setting: name, Reason: "it is neither a flag nor a broker config", Expected: !o.container})
+		o.env.unused = append(o.env.unused, settings.Unused{
+			Setting: v.Source, Reason: "it is neither a flag nor a broker config", Expected: !o.container && !misnamed,
+		})
 	}
 	return nil
 }
@@ -121,7 +129,7 @@ var variableSynonyms = map[string]string{
 	environmentPrefix + "CONFIG_FILE":    environmentPrefix + "CONFIG",
 }
 
-// checkUnknownVariable refuses a variable that misspells a broker config, or a flag that has no value otherwise. If the
+// checkUnknownVariable refuses a variable that misspells a flag that has no value otherwise. If the
 // flag has one, the variable may be a script's own, as in --data $MILLRACE_DATA_DIR. flagOf has each variable's flag.
 func checkUnknownVariable(name string, flagOf map[string]string, flags *pflag.FlagSet) error {
 	rest := strings.TrimPrefix(name, environmentPrefix)
@@ -131,9 +139,6 @@ func checkUnknownVariable(name string, flagOf map[string]string, flags *pflag.Fl
 		if config.Resembles(rest, strings.TrimPrefix(spelling, environmentPrefix)) && !flags.Changed(flagOf[meant]) {
 			return fmt.Errorf("%s: unknown variable; did you mean %s?", name, meant)
 		}
-	}
-	if err := config.CheckMisnamed(settings.ConfigName(rest)); err != nil {
-		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }

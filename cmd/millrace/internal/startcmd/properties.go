@@ -21,28 +21,67 @@ import (
 // properties merges the broker configs of the command line, the environment and the properties file, in that order of
 // precedence. References to config providers are not resolved yet.
 func (o options) properties() (*settings.Set, error) {
-	file := map[string]string{}
-	if o.config != "" {
-		text, err := textfile.Load(o.config)
-		if err != nil {
-			return nil, fmt.Errorf("--config: %w", err)
-		}
-		if file, err = config.ParseProperties(text); err != nil {
-			return nil, fmt.Errorf("--config %s: %w", o.config, err)
-		}
-	}
-	set, err := o.layer(file)
+	set, file, err := o.merge()
 	if err != nil {
+		return nil, err
+	}
+	if err := o.checkMisnamed(set); err != nil {
 		return nil, err
 	}
 	// As in Kafka, a value that is overridden need not be valid.
 	maps.DeleteFunc(file, func(name, value string) bool {
-		return set.Values[name] != value || (config.HasReference(value) && config.KafkaName(name))
+		merged, kept := set.Values[name]
+		return !kept || merged != value || (config.HasReference(value) && config.KafkaName(name))
 	})
 	if _, _, err := config.CheckProperties(file); err != nil {
-		return nil, fmt.Errorf("--config %s: %w%s", o.config, err, o.misspelledData(file))
+		return nil, fmt.Errorf("--config %s: %w", o.config, err)
 	}
 	return set, nil
+}
+
+// merge is properties without the checks. It also returns the properties of the file.
+func (o options) merge() (_ *settings.Set, file map[string]string, _ error) {
+	if o.config != "" {
+		text, err := textfile.Load(o.config)
+		if err != nil {
+			return nil, nil, fmt.Errorf("--config: %w", err)
+		}
+		if file, err = config.ParseProperties(text); err != nil {
+			return nil, nil, fmt.Errorf("--config %s: %w", o.config, err)
+		}
+	}
+	set, err := o.layer(file)
+	return set, file, err
+}
+
+// checkMisnamed refuses the misnamed settings that would have changed something, and drops the others with a warning. It
+// needs the merged configs, because the config that is meant may come from any source.
+func (o options) checkMisnamed(set *settings.Set) error {
+	check := func(name, value string) error {
+		if config.MeansClusterID(name) && o.clusterID != "" && strings.TrimSpace(value) == o.clusterID {
+			return nil
+		}
+		return config.CheckSetting(name, value, set.Values)
+	}
+	for _, v := range o.env.misnamed {
+		if err := check(v.Name, v.Value); err != nil {
+			return fmt.Errorf("%s: %w", v.Source, err)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(set.Values)) {
+		if config.CheckMisnamed(name) == nil {
+			continue
+		}
+		switch err := check(name, set.Values[name]); {
+		case err == nil:
+			set.Drop(name, "it is not a broker config, and the one that it means has this value already")
+		case set.Source(name) == o.config:
+			return fmt.Errorf("--config %s: %w%s", o.config, err, o.misspelledData(map[string]string{name: set.Values[name]}))
+		default:
+			return fmt.Errorf("%s %s: %w", set.Source(name), name, err)
+		}
+	}
+	return nil
 }
 
 // layer puts the broker configs of the environment and of the command line over those of the properties file.
@@ -75,10 +114,8 @@ func (o options) applyOverrides(set *settings.Set) error {
 		if !ok {
 			return fmt.Errorf("--override %s: not NAME=VALUE", override)
 		}
-		if _, inFile := set.Values[name]; !inFile && !config.KafkaName(name) {
-			if err := config.CheckMisnamed(name); err != nil {
-				return fmt.Errorf("--override %s: %w", name, err)
-			}
+		// checkMisnamed judges a misnamed one, once all overrides are known.
+		if _, inFile := set.Values[name]; !inFile && !config.KafkaName(name) && config.CheckMisnamed(name) == nil {
 			if meant := config.Nearest(name, config.Names(config.BrokerKeys())); meant != "" {
 				return fmt.Errorf("--override %s: unknown broker config; did you mean %s?", name, meant)
 			}
