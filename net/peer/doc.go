@@ -49,7 +49,8 @@
 //	peer-responses  one per dialled connection: reads responses and wakes the callers
 //	peer-route      one per peer: chooses between the direct link and a relay; peer-relay forwards for other nodes
 //	peer-rtt        one per peer: estimates the round-trip time
-//	peer-probe      one per slow on-demand call: closes the connection unless it answers an echo
+//	peer-probe      one per slow on-demand call: closes the connection unless it answers an echo; or one per
+//	                hello whose predecessor is looked for at the peer's address
 //	peer-tracker    tracks all connections, calls Handler.Admit, and decides which peers are up
 //
 // Links.Send enqueues a message on a stream and returns. The queue has a byte limit; a message that does not fit, or
@@ -94,6 +95,9 @@
 //     (node-<id>) if there is one.
 //   - For a given data directory, a lower boot count than seen before identifies an old copy, and the same count with a
 //     different incarnation a clone.
+//   - A higher boot count identifies a started copy if the process before it responds to a probe that is sent after the
+//     hello (copies.go). The count is then not recorded. The probe is an echo on the link, or else a handshake at the
+//     peer's address, and waits as long as a Fast link does for a silent peer.
 //   - A data directory other than that of the currently connected node identifies a duplicate node id.
 //   - Handler.Admit checks the rest: cluster, directory, membership.
 //

@@ -25,6 +25,9 @@ type (
 		stated   Recovery // by this node, in this handshake
 		outbound bool
 		stream   stream
+		// probed is set once the hello's probe has ended. original is the process that has responded to it, or nil.
+		probed   bool
+		original *Hello
 		result   *host.Future[verdict]
 	}
 	joined  struct{ id uint64 }
@@ -70,14 +73,22 @@ func (e *greeted) handle(k *keeper) {
 	if i := slices.IndexFunc(k.nodes, func(n *node) bool { return n.id == e.hello.Node }); i >= 0 {
 		n = k.nodes[i]
 		n.known.connected = (n.in != nil || n.out != nil) && !k.succeeds(n, e.hello)
+		n.known.noteOriginal(e.original, e.hello)
 		if err := n.known.refusal(e.hello); err != nil {
-			e.result.Set(verdict{n.vitals, err})
+			e.result.Set(verdict{vitals: n.vitals, err: err})
 			return
 		}
 	}
 	if err := k.l.handler.Admit(e.hello); err != nil {
-		e.result.Set(verdict{nil, err})
+		e.result.Set(verdict{err: err})
 		return
+	}
+	if x := k.probeFor(e); x != nil {
+		e.result.Set(verdict{probe: x})
+		return
+	}
+	if p := k.l.peer(e.hello.Node); p != nil {
+		p.failedDials.Add(-p.failedDials.Load())
 	}
 	n = k.node(e.hello.Node)
 	n.known.hello, n.known.seen = e.hello, true
@@ -85,7 +96,7 @@ func (e *greeted) handle(k *keeper) {
 	k.abandon(n, &e.hello)
 	c := k.tracked(e.id)
 	c.node, c.hello, c.outbound, c.stream = n, e.hello, e.outbound, e.stream
-	e.result.Set(verdict{n.vitals, nil})
+	e.result.Set(verdict{vitals: n.vitals})
 	if !e.outbound && e.stream < streams {
 		for _, s := range k.senders {
 			if s.node == n.id {

@@ -62,6 +62,11 @@ func (l *Links) newGreeting(s stream, target int32, v uint16) (*greeting, error)
 
 // dialHandshake is the dialler's side of the handshake.
 func (l *Links) dialHandshake(c host.Conn, id uint64, p *peer, s stream, deadline host.Instant) error {
+	return l.dialHandshakeIf(func(Hello) error { return nil }, c, id, p, s, deadline)
+}
+
+// dialHandshakeIf is dialHandshake, which ends early if wanted returns an error for the identity that the listener claims.
+func (l *Links) dialHandshakeIf(wanted func(Hello) error, c host.Conn, id uint64, p *peer, s stream, deadline host.Instant) error {
 	node, chosen := p.node, l.secretFor(p)
 	secret := l.secrets[chosen]
 	l.deadlines(c, deadline)
@@ -86,6 +91,9 @@ func (l *Links) dialHandshake(c host.Conn, id uint64, p *peer, s stream, deadlin
 	}
 	if theirs.hello.Node != node {
 		return fmt.Errorf("%w: got node %d, expected node %d", errWrongNode, theirs.hello.Node, node)
+	}
+	if err := wanted(theirs.hello); err != nil {
+		return err
 	}
 	if _, err := writeHandshake(c, noteProof, proof(secret, roleDialer, opening, reply)); err != nil {
 		return err
@@ -181,13 +189,20 @@ func (l *Links) admit(h Hello, dialled *int32, identity string, id uint64, mine 
 	if err := contradicts(h, l.self.Load().Node, dialled, l.options.Certified && !l.options.Transition.Plaintext, identity); err != nil {
 		return nil, err
 	}
-	g := &greeted{
-		id: id, hello: h, stated: mine.hello.Recovery, outbound: dialled != nil, stream: mine.stream,
-		result: host.NewFuture[verdict](l.host.Tasks),
+	g := greeted{id: id, hello: h, stated: mine.hello.Recovery, outbound: dialled != nil, stream: mine.stream}
+	v := l.greet(g)
+	if v.probe != nil {
+		g.probed, g.original = true, l.findOriginal(v.probe)
+		v = l.greet(g)
 	}
-	if !l.events.Post(g) {
-		return nil, host.ErrClosed
-	}
-	v := g.result.Get()
 	return v.vitals, v.err
+}
+
+// greet waits for the keeper's verdict on a greeting.
+func (l *Links) greet(g greeted) verdict {
+	g.result = host.NewFuture[verdict](l.host.Tasks)
+	if !l.events.Post(&g) {
+		return verdict{err: host.ErrClosed}
+	}
+	return g.result.Get()
 }

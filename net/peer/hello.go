@@ -160,6 +160,8 @@ type known struct {
 	seen  bool
 	// connected says that the node of hello has a connection now.
 	connected bool
+	// startedCopy is the last process that has sent its hello while the one before it still responded, or nil.
+	startedCopy *Hello
 }
 
 // refusal returns why a hello cannot be true beside what is known, or nil.
@@ -169,6 +171,9 @@ func (k *known) refusal(h Hello) error {
 	case h.Directory != was.Directory && k.connected:
 		return fmt.Errorf("node %d is already connected with another data directory (%x, not %x): two nodes have the same id", h.Node, was.Directory, h.Directory)
 	case h.Directory != was.Directory:
+	case k.startedCopy != nil && h.Incarnation == k.startedCopy.Incarnation:
+		return OldCopyError(fmt.Sprintf("data directory %x of node %d is a copy, and another process runs on the original; %s",
+			h.Directory, h.Node, AdviceOnOldCopy))
 	case h.Boots < was.Boots:
 		return OldCopyError(fmt.Sprintf("node %d has boot count %d on data directory %x, but %d was seen before: this is an old copy of the directory, "+
 			"or a copy of it was started since; %s", h.Node, h.Boots, h.Directory, was.Boots, AdviceOnCopies))

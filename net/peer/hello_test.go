@@ -29,6 +29,10 @@ func TestRefusals(t *testing.T) {
 		f(&h)
 		return h
 	}
+	connected, gone := known{hello: base, seen: true, connected: true}, known{hello: base, seen: true}
+	later := change(func(h *Hello) { h.Boots, h.Incarnation = 8, [16]byte{6} })
+	copied := gone
+	copied.noteOriginal(&base, later)
 	for _, c := range []struct {
 		name string
 		k    known
@@ -36,13 +40,16 @@ func TestRefusals(t *testing.T) {
 		why  string
 	}{
 		{"never seen", known{}, base, ""},
-		{"again", known{base, true, true}, base, ""},
-		{"restarted", known{base, true, true}, change(func(h *Hello) { h.Boots, h.Incarnation = 8, [16]byte{6} }), ""},
-		{"old copy", known{base, true, false}, change(func(h *Hello) { h.Boots, h.Incarnation = 6, [16]byte{6} }), "old copy"},
-		{"runs twice", known{base, true, true}, change(func(h *Hello) { h.Incarnation = [16]byte{6} }), "runs twice"},
-		{"copied one start ago", known{base, true, false}, change(func(h *Hello) { h.Incarnation = [16]byte{6} }), "is an old copy"},
-		{"other disk", known{base, true, false}, change(func(h *Hello) { h.Directory, h.Boots = [16]byte{2}, 1 }), ""},
-		{"other disk at the same time", known{base, true, true}, change(func(h *Hello) { h.Directory, h.Boots = [16]byte{2}, 1 }), "two nodes have the same id"},
+		{"again", connected, base, ""},
+		{"restarted", connected, later, ""},
+		{"started beside the original", copied, later, "another process runs on the original"},
+		{"the original after that", copied, base, ""},
+		{"the original's restart after that", copied, change(func(h *Hello) { h.Boots, h.Incarnation = 8, [16]byte{7} }), ""},
+		{"old copy", gone, change(func(h *Hello) { h.Boots, h.Incarnation = 6, [16]byte{6} }), "old copy"},
+		{"runs twice", connected, change(func(h *Hello) { h.Incarnation = [16]byte{6} }), "runs twice"},
+		{"copied one start ago", gone, change(func(h *Hello) { h.Incarnation = [16]byte{6} }), "is an old copy"},
+		{"other disk", gone, change(func(h *Hello) { h.Directory, h.Boots = [16]byte{2}, 1 }), ""},
+		{"other disk at the same time", connected, change(func(h *Hello) { h.Directory, h.Boots = [16]byte{2}, 1 }), "two nodes have the same id"},
 	} {
 		err := c.k.refusal(c.h)
 		if (err == nil) != (c.why == "") || (err != nil && !strings.Contains(err.Error(), c.why)) {

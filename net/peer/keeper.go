@@ -17,6 +17,8 @@ type vitals struct {
 type verdict struct {
 	vitals *vitals
 	err    error
+	// probe, if not nil, must run first. The greeting is then repeated with its result.
+	probe *probe
 }
 
 // keeper is the task that tracks all connections. It decides which peers are admitted and which are up.
@@ -130,16 +132,16 @@ func (k *keeper) look(now host.Instant) (due host.Instant) {
 		if !n.connected {
 			continue
 		}
-		silence, slack := k.l.options.Silence, lagFactor*k.lag
-		if p := k.l.peer(n.id); p != nil {
+		p := k.l.peer(n.id)
+		silence, slack := k.patience(p)
+		if p != nil {
 			link := p.link.Peek()
 			if !link.open && n.in == nil { // on-demand connections have no pings
 				continue
 			}
 			if link.local != Fast {
-				slack += (slowSilenceFactor - 1) * silence
+				slack += (slowSilenceFactor - 1) * k.l.options.Silence
 			}
-			silence += 2 * p.roundTrip() // TCP takes that long to send a lost packet again
 		}
 		last := max(n.excused, min(host.Instant(n.vitals.heard.Load()), now)).Add(slack)
 		end := last.Add(silence)
@@ -171,6 +173,15 @@ func (k *keeper) look(now host.Instant) (due host.Instant) {
 		due = min(due, end)
 	}
 	return due
+}
+
+// patience returns how long a peer, which may be nil, can be silent on a Fast link, and what this process's lag adds to that.
+func (k *keeper) patience(p *peer) (silence, slack time.Duration) {
+	silence = k.l.options.Silence
+	if p != nil {
+		silence += 2 * p.roundTrip() // TCP takes that long to send a lost packet again
+	}
+	return silence, lagFactor * k.lag
 }
 
 // markConnected sets connected and hasClients of all nodes.

@@ -74,6 +74,9 @@ func (o Options) withDefaults(h host.Host) Options {
 	if o.Reachable == nil {
 		o.Reachable = func(int32) bool { return false }
 	}
+	if o.StartedLater == nil {
+		o.StartedLater = func(Hello) bool { return false }
+	}
 	if o.Measured == nil {
 		o.Measured = func(int32, time.Duration) {}
 	}

@@ -30,6 +30,8 @@ type peer struct {
 	routing, measuring host.Waiter
 	// measured is its round trip, in nanoseconds.
 	measured *host.Counter
+	// failedDials counts the dials that have not reached it since its last handshake.
+	failedDials *host.Counter
 	// secret is the index of the secret with which it is dialled; nil unless the links have several.
 	secret *host.Snapshot[int]
 }
@@ -88,7 +90,8 @@ type sender struct {
 func newPeer(l *Links, a Address) *peer {
 	t := l.host.Tasks
 	p := &peer{node: a.Node, addr: host.NewSnapshot(t, l.endpoint(a)), via: host.NewSnapshot[peer](t, nil),
-		up: host.NewCounter(t), routing: t.NewWaiter(), measuring: t.NewWaiter(), measured: host.NewCounter(t)}
+		up: host.NewCounter(t), routing: t.NewWaiter(), measuring: t.NewWaiter(), measured: host.NewCounter(t),
+		failedDials: host.NewCounter(t)}
 	if len(l.secrets) > 1 {
 		p.secret = host.NewSnapshot(t, new(int))
 	}
@@ -237,6 +240,9 @@ func (s *sender) connect(otherSecrets int) (begun bool, err error) {
 
 // reportDialFailure reports a failed connection attempt; an unreachable peer only after several in a row.
 func (s *sender) reportDialFailure(addr string, err error) {
+	if _, refused := errors.AsType[refusedError](err); !refused {
+		s.peer.failedDials.Add(1)
+	}
 	if s.failed++; s.stop.Load() == 0 && (s.failed > patientDials || !away(err)) {
 		s.l.complain(addr, err)
 	}

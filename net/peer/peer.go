@@ -70,7 +70,8 @@ type Refusal struct {
 	Reason string
 	// Code is proven, unless it is RefusedSecret or the sender speaks only version 1 of the protocol.
 	Code RefusalCode
-	// OldCopy is set if the sender has seen a later start of this node's data directory. That is proven.
+	// OldCopy is set if the sender has seen a later start of this node's data directory, or has reached another process
+	// that runs on it. That is proven.
 	OldCopy bool
 }
 
@@ -140,6 +141,9 @@ type Options struct {
 	// Reachable reports whether a peer is believed to run, with or without a link. Only then is it dialled on demand; nil
 	// means never. It must not block.
 	Reachable func(node int32) bool
+	// StartedLater reports whether a hello has a higher boot count than the cluster has recorded for its data directory.
+	// It is asked about a node that has had no handshake with these links; nil means false. It must not block.
+	StartedLater func(Hello) bool
 
 	// Opened, if not nil, takes over a connection that a peer has made with Open. It runs in a task of its own, and whoever gets the
 	// connection must close it.

@@ -69,8 +69,8 @@ const AdviceOnCopies = "stop both, keep the one that acknowledged writes last, "
 	`in the one that you keep, delete the file "refused-copy" and restart, until its boot count exceeds the other's ` +
 	"(see docs/identity.md)"
 
-// OldCopyError refuses a node whose data directory is an old copy: the directory was seen on a later start. Handler.Admit may
-// return one, too. The number of starts only grows, so a single node that has seen the later one is sure.
+// OldCopyError refuses a node whose data directory is an old copy: the directory was seen on a later start, or the process
+// on the original still responds. Handler.Admit may return one, too. A single node that has seen either is sure.
 type OldCopyError string
 
 func (e OldCopyError) Error() string { return string(e) }

@@ -89,6 +89,13 @@ func checkBootCount(b *catalog.Broker, hello peer.Hello) error {
 	return nil
 }
 
+// startedLater is peer.Options.StartedLater. The links probe the registered process before they admit such a hello, and a
+// node proposes its registration only over them, so the catalog does not record the count of a refused copy.
+func (s *Set) startedLater(hello peer.Hello) bool {
+	b, ok := s.PeekCatalog().Broker(hello.Node)
+	return ok && b.Directory == hello.Directory && hello.Boots > b.Boots
+}
+
 // revokeLostDirectories disconnects a peer that was admitted just before its directory was declared lost. It no longer
 // receives the catalog, so only the rejection of its next handshake tells it to stop.
 func (c *cluster) revokeLostDirectories() {

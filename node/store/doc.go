@@ -134,7 +134,8 @@
 // Anything may answer at a peer's address, so a node exits only on evidence about itself (rejection.go). These are all
 // the cases. A member exits if:
 //
-//   - a peer proves, with the cluster secret, that it has seen a later start of this data directory;
+//   - a peer proves, with the cluster secret, that it has seen a later start of this data directory, or that the process
+//     on its original still responds;
 //   - a peer of its cluster says that this data directory was declared lost, unless the node has registered and does not
 //     follow that peer's recovery;
 //   - a peer proves that a working quorum refuses its recovery (see "Recovered brokers");

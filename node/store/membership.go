@@ -52,7 +52,7 @@ func (m *membership) startLinks() (err error) {
 		Self: s.cluster.hello(), Peers: m.peerList(), QueueBytes: s.o.PeerQueueBytes,
 		Opened: s.o.Opened, Carried: s.countCarried,
 		Interests: s.cluster.topology.interests, Reachable: s.cluster.dialsOnDemand, AppendStreams: s.appendStreams,
-		Relay:    true,
+		Relay: true, StartedLater: s.startedLater,
 		Measured: func(node int32, roundTrip time.Duration) { s.cluster.measured(node, roundTrip) },
 	}
 	s.links, m.address, err = s.o.listenForPeers(s.host, o, lastPeerAddress(&s.identity, s.Catalog()), handler{s})

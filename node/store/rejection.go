@@ -85,9 +85,9 @@ func (r peerRejected) handle(c *cluster) {
 	}
 }
 
-// conclusive reports whether the peer knows that this very data directory was declared lost, or has seen a higher boot
-// count on it. One such peer suffices: it may be the only one that knows, and the others would count the votes of a
-// node that lacks acknowledged records.
+// conclusive reports whether the peer knows that this very data directory was declared lost, has seen a higher boot
+// count on it, or has reached the process on its original. One such peer suffices: it may be the only one that knows, and
+// the others would count the votes of a node that lacks acknowledged records.
 func (r peerRejected) conclusive() bool { return r.OldCopy || r.Code == peer.RefusedLost }
 
 // rejectedByVoters reports whether a majority of the voters, identified by cluster and data directory, currently reject
