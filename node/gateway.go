@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"millrace/internal/api/adminapi"
+	"millrace/internal/api/health"
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/host"
@@ -34,6 +35,15 @@ func (g Gateway) AnnounceRegistry(at adminapi.RegistryAddress) {
 func (g Gateway) ReportApplyFailure(reason string) {
 	partsOf(g.b).features.admin.ReportApplyFailure(reason)
 }
+
+// ReportUndeclared makes the cluster's health name the credentials that stay in force because this broker has skipped the
+// files of `start --apply`. It replaces the previous report.
+func (g Gateway) ReportUndeclared(all []health.Undeclared) {
+	partsOf(g.b).features.security.ReportUndeclared(all)
+}
+
+// DirectoryID returns the ID of the broker's data directory.
+func (g Gateway) DirectoryID() string { return partsOf(g.b).core.Store.Identity().Directory.String() }
 
 // Secured reports whether HTTP clients must authenticate: a listener requires authentication, or there is an authorizer.
 func (g Gateway) Secured() bool { return partsOf(g.b).core.Secured() }

@@ -43,11 +43,15 @@ EOT
 	want(9092, "former", "old", true)
 	want(9093, "admin", "admin-password", true)
 	want(9092, "admin", "admin-password", false)
-	for _, variables := range [][2]string{{"shop", "new"}, {"", ""}, {"shop,former", "old,old"}} {
+	for _, variables := range [][2]string{{"shop,contractor", "new,new"}, {"", ""}} {
 		start(variables[0], variables[1])
 		want(9092, "shop", "new", true)
 		want(9092, "shop", "old", false)
 		want(9092, "former", "old", false)
 	}
-	p.wantLogged("broker1", "these credentials were applied before")
+	start("shop,former", "old,old")
+	want(9092, "shop", "old", true)
+	want(9092, "former", "old", true)
+	want(9092, "shop", "new", false)
+	want(9092, "contractor", "new", false)
 }

@@ -48,6 +48,7 @@ var actionCases = map[*health.Kind]func(*operator){
 	health.MirrorOffsetsContested: settleContestedOffsets,
 	health.MirrorOffsetsVanished:  copyBackVanishedOffsets,
 	health.MirrorLateReaders:      moveLateReader,
+	health.UndeclaredCredential:   deleteUndeclaredUser,
 }
 
 // TestActions runs the command lines that `cluster health` and `broker can-stop` advise.
@@ -124,11 +125,11 @@ func (o *operator) awaitEnd() {
 
 var quotedCommand = regexp.MustCompile("`millrace ([^`]+)`")
 
-// advised returns the command line in the problem's action or cause that begins with some words. replace are placeholders and
+// advised returns the command line in the problem's action, cause or message that begins with some words. replace are placeholders and
 // their values.
 func (o *operator) advised(words string, replace ...string) string {
 	o.t.Helper()
-	for _, m := range quotedCommand.FindAllStringSubmatch(o.seen.Action+o.seen.Why, -1) {
+	for _, m := range quotedCommand.FindAllStringSubmatch(o.seen.Action+o.seen.Why+o.seen.Message, -1) {
 		if strings.HasPrefix(m[1], words) {
 			return strings.NewReplacer(replace...).Replace(m[1])
 		}

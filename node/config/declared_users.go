@@ -1,6 +1,6 @@
 package config
 
-// DeclaredUsers is a set of credentials from a broker's environment. The cluster applies each distinct set once.
+// DeclaredUsers is a set of credentials from a broker's environment. Package rollout decides when it is applied.
 type DeclaredUsers struct {
 	// Source is the variable that names the users. It identifies the set's predecessors.
 	Source string

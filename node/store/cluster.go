@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/node/catalog"
 	"millrace/node/datadir"
@@ -98,6 +99,8 @@ type peerState struct {
 	disk    DiskCondition
 	// unregistered is set while the peer says that it cannot serve clients yet. Only linked peers tell.
 	unregistered bool
+	// knows is the highest feature level that a linked peer supports.
+	knows level.Level
 }
 
 // announcement is the newest known announcement of a shard's leader. Node is -1 if that leader was this node and has

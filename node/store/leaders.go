@@ -3,6 +3,7 @@ package store
 import (
 	"slices"
 
+	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
@@ -143,6 +144,19 @@ func (s *Set) Controller() int32 {
 		return leader.Node
 	}
 	return -1
+}
+
+// RunsBelow reports whether a reachable peer has stated in its handshake that it does not support a feature level.
+func (s *Set) RunsBelow(l level.Level) bool {
+	if s.cluster == nil {
+		return false
+	}
+	for _, p := range s.cluster.view.Load().alive.All {
+		if p.linked && p.knows < l {
+			return true
+		}
+	}
+	return false
 }
 
 // Alive reports whether a node is reachable, and has not withdrawn with a stalled disk. This node always is alive.

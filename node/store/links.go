@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"millrace/internal/base/level"
 	"millrace/internal/base/ordered"
 	"millrace/net/peer"
 	"millrace/node/catalog"
@@ -222,7 +223,7 @@ func (h handler) Refused(r peer.Refusal) { h.set.cluster.inbox.Post(peerRejected
 
 // Up implements peer.Handler.
 func (h handler) Up(node int32, hello peer.Hello) {
-	h.set.cluster.inbox.Post(peerUp{node, hello.Directory})
+	h.set.cluster.inbox.Post(peerUp{node, hello.Directory, level.Level(hello.Knows)})
 }
 
 // Down implements peer.Handler.

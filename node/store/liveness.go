@@ -1,6 +1,7 @@
 package store
 
 import (
+	"millrace/internal/base/level"
 	"millrace/internal/base/loglimit"
 	"millrace/internal/base/ordered"
 	"millrace/net/peer"
@@ -33,6 +34,7 @@ func (c *cluster) dialsOnDemand(node int32) bool {
 type peerUp struct {
 	node      int32
 	directory catalog.ID
+	knows     level.Level
 }
 
 func (u peerUp) handle(c *cluster) {
@@ -42,7 +44,7 @@ func (u peerUp) handle(c *cluster) {
 	} else if c.needsLink(u.node) {
 		c.wakeShards(u.node, p) // their messages were dropped while the link opened
 	}
-	p.linked = true
+	p.linked, p.knows = true, u.knows
 	c.current.alive = c.current.alive.Set(ordered.Int(u.node), p)
 	c.topology.outdated = true
 	delete(c.refusals, u.node)

@@ -112,7 +112,7 @@ var importRules = map[string][]string{
 	"node/internal/admission":     feature(),
 	"node/internal/records":       feature("node/internal/admission", "node/internal/clientusage", "node/internal/batchorder", "node/internal/routelimit", "node/internal/transactions", "node/internal/schemalog", "node/schemas", "node/internal/txn", "net/server"),
 	"node/internal/shares":        feature("internal/api/httpmember", "node/internal/share", "net/server"),
-	"node/internal/security":      feature("node/login", "node/quota", "net/server"),
+	"node/internal/security":      feature("node/login", "node/quota", "net/server", "internal/base/human", "internal/base/rollout"),
 	"node/internal/schemalog":     feature("internal/api/schemaaccess", "node/schemas", "node/internal/groups", "node/group"),
 	"node/internal/reassignment":  feature("node/internal/balance", "internal/base/human"),
 	"node/internal/queues":        feature("node/internal/shares", "node/internal/deadletters", "node/internal/share"),

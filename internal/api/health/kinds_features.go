@@ -126,6 +126,14 @@ var ApplyFailed = define(Kind{
 	Action: "remove the cause, and run `millrace apply FILE` with the files of broker {broker}, or restart it",
 })
 
+// UndeclaredCredential is the kind of an Undeclared.
+var UndeclaredCredential = define(Kind{
+	Name: "undeclared-credential", Severity: Warning,
+	Meaning: "A user or a password from the variables or from `--apply` is in force, but no running broker declares it any more.",
+	Cause:   "a broker has started with earlier credentials, and is not known to have had the latest ones before",
+	Action:  "run the command that the message names; or, if the credentials of broker {broker} are outdated, update them and restart it",
+})
+
 // Transactions and groups.
 var (
 	OffsetBeyondEnd = define(Kind{

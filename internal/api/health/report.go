@@ -55,9 +55,10 @@ func Add(r *Report, problems ...Problem) {
 }
 
 // identity is equal for repetitions of a problem. The cause of a paused topic is left out, because each leader quotes
-// the error of its own connection.
+// the error of its own connection. So is that of an undeclared credential, which each broker that has skipped it reports.
 func identity(p Problem) [3]string {
-	if MirrorPaused.Is(p) && p.Subject.Topic != "" {
+	pausedTopic := MirrorPaused.Is(p) && p.Subject.Topic != ""
+	if pausedTopic || UndeclaredCredential.Is(p) {
 		return [3]string{p.Kind, p.Message}
 	}
 	return [3]string{p.Kind, p.Message, p.Cause}

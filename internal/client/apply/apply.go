@@ -197,7 +197,7 @@ func (c *Cluster) Apply(ctx context.Context, p *Plan) error {
 			return err
 		}
 	}
-	return c.recordRevisions(ctx, p, p.spec.files)
+	return c.recordRevisions(ctx, p)
 }
 
 // sendChanges makes the changes of a plan, and records them in the ledger.

@@ -16,8 +16,9 @@
 //	secret    a salted, slow hash of a value that cannot be read back; removed before the value is set, and written after it
 //	location  a digest of the path from which a file was last applied, and of each directory above it
 //	revision  a digest of a file that was applied completely, without its secrets; pending until those are hashed
-//	secrets   a salted, slow hash of all secrets of a file; a start applies each such set once
+//	secrets   a salted, slow hash of all secrets of a file; the owner's last one is in force, as is its last revision
 //	replaced  the hash of a secret from before its owner had such sets, by which a start knows that owner's former set
+//	node      the revision and the secrets that a broker has last started with, by which [Cluster.Admit] knows a rollback
 //
 // A missing record never causes a deletion, so a run may end at any point. Records with another cluster's ID are ignored, as is
 // ownership of a topic with another topic ID.

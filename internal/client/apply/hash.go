@@ -7,7 +7,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
-	"maps"
 	"runtime"
 	"slices"
 	"strings"
@@ -37,10 +36,14 @@ func (it *item) hash() string {
 // matches reports whether a hash is that of the item's value.
 func (it *item) matches(hash string) bool {
 	salt, _, valid := strings.Cut(hash, ":")
-	if valid && (hash == it.matched || hash == hashOf(it.value, salt)) {
+	if !valid || hash == it.differed {
+		return false
+	}
+	if hash == it.matched || hash == hashOf(it.value, salt) {
 		it.matched = hash
 		return true
 	}
+	it.differed = hash
 	return false
 }
 
@@ -94,27 +97,17 @@ func (c *Cluster) unchangedSecrets(ctx context.Context, p *Plan, items []*item) 
 // comparePasswords asks the cluster about the passwords that the ledger has as unchanged, since another client may have
 // set them. If it cannot tell, they stay uncompared, and the plan says so.
 func (c *Cluster) comparePasswords(ctx context.Context, p *Plan, items []*item, unchanged []bool) {
-	var users []*item
+	passwords := map[string]string{}
 	for i, it := range items {
 		if it.Kind != kindUser || !unchanged[i] || it.missing {
 			continue
 		}
 		// A missing mechanism sets the password even with DeferSecrets.
 		if !p.options.DeferSecrets || !containsAll(p.state.items[it.ID].mechanisms, it.mechanisms) {
-			users = append(users, it)
-		}
-	}
-	p.havePassword = map[string]bool{}
-	for batch := range slices.Chunk(users, batchSize) {
-		passwords := map[string]string{}
-		for _, it := range batch {
 			passwords[it.Name] = it.value
 		}
-		limited, cancel := context.WithTimeout(ctx, c.Timeout)
-		have, _ := c.Admin.HavePasswords(limited, passwords) // Kafka cannot, and a dry run may lack the permission
-		cancel()
-		maps.Copy(p.havePassword, have)
 	}
+	p.havePassword, _ = c.havePasswords(ctx, passwords) // Kafka cannot, and a dry run may lack the permission
 }
 
 // leavesAlone reports whether a start must keep a user that was changed or deleted by other means: the file had the same

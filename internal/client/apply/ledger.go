@@ -31,6 +31,7 @@ const (
 	recordRevision = "revision"
 	recordSet      = "secrets"
 	recordReplaced = "replaced"
+	recordNode     = "node"
 )
 
 // claimTypes are the types of the records that relate an owner to an item.
@@ -63,6 +64,8 @@ type record struct {
 	Directories []string `json:"directories,omitempty"`
 	// Since is the first offset of a named record that was rewritten, so that it keeps its rank among rivals.
 	Since *int64 `json:"since,omitempty"`
+	// Node is the value of a record of type recordNode.
+	Node *nodeRecord `json:"node,omitempty"`
 
 	offset int64
 }

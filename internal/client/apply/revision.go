@@ -5,35 +5,6 @@ import (
 	"slices"
 )
 
-// SplitApplied divides files into those whose content was never applied completely, and the others.
-func (c *Cluster) SplitApplied(ctx context.Context, spec *Spec) (fresh, applied *Spec, err error) {
-	l, err := c.readLedger(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	fresh, applied = &Spec{}, &Spec{}
-	for _, f := range spec.files {
-		if l.records[revisionKey(f)] == nil {
-			fresh.files = append(fresh.files, f)
-		} else {
-			applied.files = append(applied.files, f)
-		}
-	}
-	return fresh, applied, nil
-}
-
-// AppliedCompletely reports whether the content of all files has been applied, with its secrets.
-func (c *Cluster) AppliedCompletely(ctx context.Context, spec *Spec) (bool, error) {
-	l, err := c.readLedger(ctx)
-	if err != nil {
-		return false, err
-	}
-	return !slices.ContainsFunc(spec.files, func(f *file) bool {
-		r := l.records[revisionKey(f)]
-		return r == nil || r.Pending || l.hasPendingSet(f.owner)
-	}), nil
-}
-
 // secretsOnly returns a file with just the items whose values brokers may refuse to return.
 func (f *file) secretsOnly(l *ledger) *file {
 	part := *f
@@ -41,15 +12,18 @@ func (f *file) secretsOnly(l *ledger) *file {
 	return &part
 }
 
-// recordRevisions records that a plan has applied files.
-func (c *Cluster) recordRevisions(ctx context.Context, p *Plan, files []*file) error {
+// recordRevisions records that a plan has applied its files, which are then in force.
+func (c *Cluster) recordRevisions(ctx context.Context, p *Plan) error {
 	var revisions []entry
 	current := map[string]recordKey{}
-	for _, f := range files {
+	for _, f := range p.spec.files {
 		key := revisionKey(f)
 		current[f.owner] = key
 		pending := p.options.DeferSecrets && len(f.secretsOnly(p.ledger).items) > 0
-		if r := p.ledger.records[key]; r == nil || !r.HasSet || (r.Pending && !pending) {
+		r := p.ledger.records[key]
+		// A start always writes the record, whose new offset ends the broker's attempt (nodeRecord.Replaces).
+		recorded := p.ledger.inForce(f.owner).Revision == key.Name && !p.options.AtStart
+		if !recorded || !r.HasSet || (r.Pending && !pending) {
 			revisions = append(revisions, entry{key, &record{Pending: pending, HasSet: true}})
 		}
 	}
@@ -61,7 +35,7 @@ func (c *Cluster) recordRevisions(ctx context.Context, p *Plan, files []*file) e
 	return c.writeLedger(ctx, p.Cluster, revisions)
 }
 
-// ApplySecrets sets the secrets of the sets that Cluster.AdmitSecrets has admitted, and completes the files that were
+// ApplySecrets sets the secrets of the sets that Cluster.Admit has admitted, and completes the files that were
 // applied with Options.DeferSecrets, in this process or an earlier one. It only updates secrets, so it brings back no
 // user or ACL that was deleted in the meantime. It returns Plan.LeftAlone.
 func (c *Cluster) ApplySecrets(ctx context.Context, spec *Spec) (leftAlone []string, _ error) {
@@ -69,18 +43,18 @@ func (c *Cluster) ApplySecrets(ctx context.Context, spec *Spec) (leftAlone []str
 	if err != nil {
 		return nil, err
 	}
-	var pending []*file
-	var admitted []recordKey
+	// The records keep their offsets, since another broker may have superseded them by the time that they are written.
+	var completed []entry
 	secrets := &Spec{}
 	for _, f := range spec.files {
 		part, due := f.secretsOnly(l), false
-		if f.setHash != "" && l.records[f.setKey()].isPending() {
-			admitted, due = append(admitted, f.setKey()), true
+		if r := l.records[f.setKey()]; f.setHash != "" && r.isPending() {
+			completed, due = append(completed, entry{f.setKey(), &record{Since: &r.offset}}), true
 		} else {
 			part.items = slices.DeleteFunc(part.items, (*item).inSet)
 		}
-		if l.records[revisionKey(f)].isPending() {
-			pending, due = append(pending, f), true
+		if key := revisionKey(f); l.records[key].isPending() {
+			completed, due = append(completed, entry{key, &record{HasSet: true, Since: &l.records[key].offset}}), true
 		}
 		if due {
 			secrets.files = append(secrets.files, part)
@@ -98,12 +72,5 @@ func (c *Cluster) ApplySecrets(ctx context.Context, spec *Spec) (leftAlone []str
 	if err := c.sendChanges(ctx, p); err != nil {
 		return nil, err
 	}
-	var completed []entry
-	for _, key := range admitted {
-		completed = append(completed, entry{key, &record{Since: &l.records[key].offset}})
-	}
-	if err := c.writeLedger(ctx, p.Cluster, completed); err != nil {
-		return nil, err
-	}
-	return p.LeftAlone, c.recordRevisions(ctx, p, pending)
+	return p.LeftAlone, c.writeLedger(ctx, p.Cluster, completed)
 }

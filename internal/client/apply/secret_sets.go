@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// A file's set is all its passwords and secret broker configs. A start applies each distinct set once, so a new
-// password takes effect, and a broker that restarts with an old one does not bring it back.
+// A file's set is all its passwords and secret broker configs. Cluster.Admit decides on it apart from the file's
+// content, because a secret can change while the file does not.
 
 // inSet reports whether an item is part of its file's set.
 func (it *item) inSet() bool { return it.secret && (it.Kind == kindUser || it.Kind == kindBroker) }
@@ -39,14 +39,14 @@ func (c *Cluster) hashSets(ctx context.Context, cluster string, spec *Spec) ([]*
 	})
 }
 
-// newest returns an owner's last record of a type, or nil.
-func (l *ledger) newest(recordType, owner string) (newest *record) {
+// newest returns an owner's last record of a type with its key, or zero values.
+func (l *ledger) newest(recordType, owner string) (newestKey recordKey, newest *record) {
 	for key, r := range l.records {
 		if key.Type == recordType && key.Owner == owner && (newest == nil || r.offset > newest.offset) {
-			newest = r
+			newestKey, newest = key, r
 		}
 	}
-	return newest
+	return newestKey, newest
 }
 
 // predatesSets reports whether none of an owner's sets is recorded as applied.
@@ -76,53 +76,18 @@ func (c *Cluster) recordSets(ctx context.Context, p *Plan) error {
 	}
 	var entries []entry
 	for _, f := range files {
-		if r := p.ledger.records[f.setKey()]; r == nil || r.Pending || r != p.ledger.newest(recordSet, f.owner) {
+		if r := p.ledger.records[f.setKey()]; r == nil || r.Pending || p.ledger.inForce(f.owner).Set != f.setHash {
 			entries = append(entries, p.ledger.setEntries(f, false)...)
 		}
 	}
 	return c.writeLedger(ctx, p.Cluster, entries)
 }
 
-// AdmitSecrets records the sets that the cluster has never seen, for Cluster.ApplySecrets. It returns the paths of the
-// files whose sets have been superseded.
-func (c *Cluster) AdmitSecrets(ctx context.Context, spec *Spec) (outdated []string, err error) {
-	if !slices.ContainsFunc(spec.items(), (*item).inSet) {
-		return nil, nil
-	}
-	s := newState()
-	if err := c.readTopics(ctx, s, []string{}); err != nil {
-		return nil, err
-	}
-	files, err := c.hashSets(ctx, s.cluster, spec)
-	if err != nil {
-		return nil, err
-	}
-	l, err := c.readLedger(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var entries []entry
-	for _, f := range files {
-		switch r := l.records[f.setKey()]; {
-		case r != nil && r == l.newest(recordSet, f.owner):
-		case r != nil || l.isFormerSet(f):
-			outdated = append(outdated, f.path)
-		default:
-			entries = append(entries, l.setEntries(f, true)...)
-		}
-	}
-	if !l.exists {
-		if err := c.createLedger(ctx, len(s.brokers)); err != nil {
-			return nil, err
-		}
-	}
-	return outdated, c.writeLedger(ctx, s.cluster, entries)
-}
-
 // isFormerSet reports whether a file's set was applied by release 0.7.0, which recorded no sets, and has been superseded:
 // the file is an earlier revision of that time, or has a secret of that time which has been replaced.
 func (l *ledger) isFormerSet(f *file) bool {
-	if r := l.records[revisionKey(f)]; r != nil && !r.HasSet && r != l.newest(recordRevision, f.owner) {
+	key := revisionKey(f)
+	if r := l.records[key]; r != nil && !r.HasSet && l.inForce(f.owner).Revision != key.Name {
 		return true
 	}
 	return slices.ContainsFunc(f.items, func(it *item) bool {

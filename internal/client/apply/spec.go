@@ -97,8 +97,8 @@ type item struct {
 	secret, opaque bool
 	// missing means that a dry run lacks the secret, so that value is unknown.
 	missing bool
-	// matched is the hash that value is known to have.
-	matched string
+	// matched is the hash that value is known to have, and differed the last one that it is known not to have.
+	matched, differed string
 
 	// partitions and replicas are 0 for the broker's default.
 	partitions, replicas int32

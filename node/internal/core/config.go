@@ -34,7 +34,7 @@ type Config struct {
 	Migrate bool
 	// Users are the initial users of a new cluster. An existing cluster ignores them.
 	Users []catalog.User
-	// DeclaredUsers are stored in the cluster before the broker accepts clients, unless it has seen them before.
+	// DeclaredUsers are stored in the cluster before the broker accepts clients, unless they are outdated.
 	DeclaredUsers []config.DeclaredUsers
 	// Rack is advertised to clients, and the replicas of a partition are spread over racks. Empty means none.
 	Rack string

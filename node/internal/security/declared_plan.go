@@ -9,19 +9,19 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/base/rollout"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/login"
 )
 
-// declaredDocument is the key of the declaredRecord. Release 0.7.0 keeps it without reading it, so it needs no feature
-// level.
+// declaredDocument is the key of the declaredRecord.
 const declaredDocument = "users/declared"
 
 // declaredRecord is what the cluster remembers of declared users.
 type declaredRecord struct {
 	Salt []byte `json:"salt"`
-	// Seen has the fingerprints of each source's sets, in the order in which they were applied.
+	// Seen has the fingerprints of each source's sets, in the order in which they were last applied.
 	Seen map[string][][]byte `json:"seen"`
 	// Last has the fingerprint of each user's password in the set of each source that was applied last.
 	Last map[string]map[string][]byte `json:"last"`
@@ -32,9 +32,17 @@ type declaredRecord struct {
 	Replaced map[string]catalog.Credential `json:"replaced,omitempty"`
 }
 
-// declaredPlan is the change that applies the sets which a cluster has not seen.
+// inForce returns the fingerprint of the set of a source that was applied last, or nil.
+func (r *declaredRecord) inForce(source string) []byte {
+	if history := r.Seen[source]; len(history) > 0 {
+		return history[len(history)-1]
+	}
+	return nil
+}
+
+// declaredPlan is the change that records a broker's sets, and applies those that are new or to which the broker returns.
 type declaredPlan struct {
-	// commands must be applied atomically. There are none if all sets were seen before.
+	// commands must be applied atomically. There are none if the broker has started with the same sets before.
 	commands []catalog.Command
 	// changes describes them for the logs.
 	changes  []string
@@ -58,7 +66,7 @@ type outdatedSet struct {
 
 var scramMechanisms = []catalog.Mechanism{catalog.SCRAMSHA256, catalog.SCRAMSHA512}
 
-func planDeclared(image *catalog.Image, sets []config.DeclaredUsers, random io.Reader) (_ *declaredPlan, err error) {
+func planDeclared(image *catalog.Image, self declarer, sets []config.DeclaredUsers, random io.Reader) (_ *declaredPlan, err error) {
 	p := &declaredPlan{image: image, random: random}
 	p.record = declaredRecord{Seen: map[string][][]byte{}, Made: map[string]string{}, Replaced: map[string]catalog.Credential{}}
 	p.record.Last = map[string]map[string][]byte{}
@@ -68,26 +76,62 @@ func planDeclared(image *catalog.Image, sets []config.DeclaredUsers, random io.R
 			return nil, err
 		}
 	}
-	applied := false
-	for _, set := range sets {
-		fingerprint, err := p.fingerprint(set)
-		if err != nil {
+	own, ownVersion := self.read(image)
+	described, parts := make([]nodeSet, len(sets)), make([]rollout.Part, len(sets))
+	for i, set := range sets {
+		if described[i], err = p.describe(set); err != nil {
 			return nil, err
 		}
-		if p.seenBefore(set, fingerprint, sets) {
-			continue
+		parts[i] = rollout.Part{
+			Declared: string(described[i].Fingerprint), Previous: string(own.Sets[set.Source].Fingerprint),
+			InForce: string(p.record.inForce(set.Source)), Seen: p.seenBefore(set, described[i].Fingerprint),
 		}
-		if err := p.setUsers(set, version == 0); err != nil {
-			return nil, err
-		}
-		p.deleteUnlisted(set, sets)
-		p.record.Seen[set.Source] = append(p.record.Seen[set.Source], fingerprint)
-		applied = true
 	}
-	if applied { // the version makes the whole change fail if another broker was faster
+	verdicts := rollout.Decide(parts...)
+	for i, set := range sets {
+		if verdicts[i] != rollout.Apply {
+			p.noteSkipped(set, verdicts[i], sets)
+		} else if err := p.apply(set, described[i], sets, version == 0); err != nil {
+			return nil, err
+		}
+		if verdicts[i] == rollout.Outdated {
+			described[i].SkippedFor = p.record.inForce(set.Source)
+		}
+		if parts[i].Changed() {
+			own.Sets[set.Source] = described[i]
+		}
+	}
+	if slices.Contains(verdicts, rollout.Apply) { // the version makes the whole change fail if another broker was faster
 		p.commands = append(p.commands, catalog.NewDocument(declaredDocument, version, p.record))
+		p.commands = append(p.commands, deleteRemovedNodes(image, self)...)
+	}
+	if slices.ContainsFunc(parts, rollout.Part.Changed) {
+		p.commands = append(p.commands, catalog.NewDocument(self.key(), ownVersion, own))
 	}
 	return p, nil
+}
+
+// apply makes one of a broker's sets the one in force.
+func (p *declaredPlan) apply(set config.DeclaredUsers, described nodeSet, all []config.DeclaredUsers, firstRecord bool) error {
+	if err := p.setUsers(set, described.Users, firstRecord); err != nil {
+		return err
+	}
+	p.deleteUnlisted(set, all)
+	others := slices.DeleteFunc(p.record.Seen[set.Source], func(seen []byte) bool { return bytes.Equal(seen, described.Fingerprint) })
+	p.record.Seen[set.Source] = append(others, described.Fingerprint)
+	return nil
+}
+
+// describe returns the fingerprints of a set and of its passwords.
+func (p *declaredPlan) describe(set config.DeclaredUsers) (described nodeSet, err error) {
+	described.Users = map[string][]byte{}
+	for _, u := range set.Users {
+		if described.Users[u.Name], err = p.fingerprint(config.DeclaredUsers{Users: []config.DeclaredUser{u}}); err != nil {
+			return described, err
+		}
+	}
+	described.Fingerprint, err = p.fingerprint(set)
+	return described, err
 }
 
 // fingerprint identifies a set, whatever the order of its users. A guess against it costs as much as one against a
@@ -102,18 +146,22 @@ func (p *declaredPlan) fingerprint(set config.DeclaredUsers) ([]byte, error) {
 	return c.StoredKey, err
 }
 
-// seenBefore reports whether a set must not be applied, and notes it if it is outdated.
-func (p *declaredPlan) seenBefore(set config.DeclaredUsers, fingerprint []byte, all []config.DeclaredUsers) bool {
-	history := p.record.Seen[set.Source]
-	at := slices.IndexFunc(history, func(seen []byte) bool { return bytes.Equal(seen, fingerprint) })
-	old, seen := outdatedSet{source: set.Source}, at >= 0
+// seenBefore reports whether the cluster has ever applied a set.
+func (p *declaredPlan) seenBefore(set config.DeclaredUsers, fingerprint []byte) bool {
+	wasReplaced := func(u config.DeclaredUser) bool {
+		replaced, ok := p.record.Replaced[u.Name]
+		return ok && !p.hasPassword(u) && login.Matches(&replaced, u.Password)
+	}
+	recorded := slices.ContainsFunc(p.record.Seen[set.Source], func(seen []byte) bool { return bytes.Equal(seen, fingerprint) })
+	return recorded || slices.ContainsFunc(set.Users, wasReplaced)
+}
+
+// noteSkipped notes a set that is not applied, if it is superseded or the cluster differs from it.
+func (p *declaredPlan) noteSkipped(set config.DeclaredUsers, verdict rollout.Verdict, all []config.DeclaredUsers) {
+	old := outdatedSet{source: set.Source}
 	for _, u := range set.Users {
-		if p.hasPassword(u) {
-			continue
-		}
-		old.differing = append(old.differing, u.Name)
-		if replaced, ok := p.record.Replaced[u.Name]; ok && login.Matches(&replaced, u.Password) {
-			seen = true
+		if !p.hasPassword(u) {
+			old.differing = append(old.differing, u.Name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.record.Made)) {
@@ -122,11 +170,9 @@ func (p *declaredPlan) seenBefore(set config.DeclaredUsers, fingerprint []byte, 
 			old.unlisted = append(old.unlisted, name)
 		}
 	}
-	superseded := at < len(history)-1
-	if seen && (superseded || len(old.differing) > 0) {
+	if verdict == rollout.Outdated || len(old.differing) > 0 {
 		p.outdated = append(p.outdated, old)
 	}
-	return seen
 }
 
 // lists returns the test for the sets that have a user.
@@ -145,17 +191,12 @@ func (p *declaredPlan) hasPassword(u config.DeclaredUser) bool {
 
 // setUsers stores the passwords that are new in a set. One that the last set had too may have been replaced because it
 // has leaked. The cluster's first record takes the listed users that exist for those which the variables made under
-// release 0.7.0.
-func (p *declaredPlan) setUsers(set config.DeclaredUsers, firstRecord bool) error {
-	last, now := p.record.Last[set.Source], map[string][]byte{}
+// release 0.7.0. now has the fingerprints of the set's passwords.
+func (p *declaredPlan) setUsers(set config.DeclaredUsers, now map[string][]byte, firstRecord bool) error {
+	last := p.record.Last[set.Source]
 	p.record.Last[set.Source] = now
 	for _, u := range set.Users {
-		fingerprint, err := p.fingerprint(config.DeclaredUsers{Users: []config.DeclaredUser{u}})
-		if err != nil {
-			return err
-		}
-		now[u.Name] = fingerprint
-		if bytes.Equal(last[u.Name], fingerprint) {
+		if bytes.Equal(last[u.Name], now[u.Name]) {
 			if !p.hasPassword(u) {
 				p.leftAlone = append(p.leftAlone, u.Name)
 			}
@@ -218,7 +259,7 @@ func (p *declaredPlan) deleteUnlisted(set config.DeclaredUsers, all []config.Dec
 }
 
 // forgetMaker returns the command that ends the record of the source which has made a user, if a change of that user
-// needs it. A deletion does. So does a creation, because mirrors and release 0.7.0 delete users and leave the record.
+// needs it. A deletion does. So does a creation, because mirrors delete users and leave the record.
 func forgetMaker(image *catalog.Image, change catalog.SetUser) (_ catalog.Command, needed bool) {
 	if u, exists := image.User(change.Name); exists {
 		stays := func(c catalog.Credential) bool { return !slices.Contains(change.Remove, c.Mechanism) }
@@ -235,8 +276,10 @@ func forgetMaker(image *catalog.Image, change catalog.SetUser) (_ catalog.Comman
 	return catalog.NewDocument(declaredDocument, version, record), true
 }
 
+const declaredSaltBytes = 16
+
 func (p *declaredPlan) newSalt() ([]byte, error) {
-	salt := make([]byte, 16)
+	salt := make([]byte, declaredSaltBytes)
 	_, err := io.ReadFull(p.random, salt)
 	return []byte(hex.EncodeToString(salt)), err
 }

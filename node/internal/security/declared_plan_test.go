@@ -13,15 +13,26 @@ import (
 	"millrace/node/login"
 )
 
-// declaredCluster is the metadata of a cluster at feature level 12. Users are written as NAME=PASSWORD.
+// declaredCluster is the metadata of a cluster at the oldest feature level. Users are written as NAME=PASSWORD.
 type declaredCluster struct {
 	t     *testing.T
 	image *catalog.Image
+	// next is the broker that start starts.
+	next declarer
 }
 
 func newDeclaredCluster(t *testing.T) *declaredCluster {
-	c := &declaredCluster{t, &catalog.Image{}}
-	c.apply(catalog.Format{ClusterID: "cluster", Level: level.Twelve, LoginSecret: [32]byte{1}})
+	c := &declaredCluster{t: t, image: &catalog.Image{}}
+	c.apply(catalog.Format{ClusterID: "cluster", Level: level.Oldest, LoginSecret: [32]byte{1}})
+	for node := range int32(4) {
+		c.apply(catalog.RegisterBroker{Node: node, Directory: catalog.ID{byte(node + 1)}})
+	}
+	return c.on(1)
+}
+
+// on chooses the broker for the next starts.
+func (c *declaredCluster) on(node int32) *declaredCluster {
+	c.next = declarer{node, catalog.ID{byte(node + 1)}}
 	return c
 }
 
@@ -64,7 +75,7 @@ func declare(source, users string) config.DeclaredUsers {
 // start applies sets, and checks all users of the cluster, and whether the broker warns.
 func (c *declaredCluster) start(want string, warns bool, sets ...config.DeclaredUsers) {
 	c.t.Helper()
-	plan, err := planDeclared(c.image, sets, rand.Reader)
+	plan, err := planDeclared(c.image, c.next, sets, rand.Reader)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -86,7 +97,7 @@ func TestDeclaredUsers(t *testing.T) {
 	c.store("manual=1", "by hand")
 	c.start("admin=1 shop=1 former=1 manual=1", false, declare("clients", "former=1 shop=1"))
 	c.start("admin=1 shop=2 manual=1", false, second, broker)
-	c.start("admin=1 shop=2 manual=1", true, first, broker)
+	c.on(2).start("admin=1 shop=2 manual=1", true, first, broker)
 	c.start("admin=2 shop=2 manual=1", true, first, declare("broker", "admin=2"))
 	c.store("shop=1", "by hand")
 	c.start("admin=2 shop=1 manual=1", true, second)
@@ -105,7 +116,7 @@ func TestDeclaredUsersAfterAnUpgrade(t *testing.T) {
 	}
 	c.store("edited=2", "by hand")
 	c.start("shop=2 kept=1 edited=1 unlisted=1", false, declare("clients", "shop=2 kept=1 edited=1"))
-	c.start("shop=2 kept=1 edited=1 unlisted=1", true, declare("clients", "shop=1 kept=1 unlisted=1"))
+	c.on(2).start("shop=2 kept=1 edited=1 unlisted=1", true, declare("clients", "shop=1 kept=1 unlisted=1"))
 	c.start("shop=2 edited=2 unlisted=1", false, declare("clients", "shop=2 edited=2"))
 }
 
@@ -123,7 +134,7 @@ func TestVariablesKeepAUserThatWasAddedAgain(t *testing.T) {
 	c := newDeclaredCluster(t)
 	c.start("a=1 b=1 edited=1", false, declare("clients", "a=1 b=1 edited=1"))
 	c.change(catalog.SetUser{Name: "a", Remove: scramMechanisms})
-	c.apply(catalog.SetUser{Name: "b", Remove: scramMechanisms}) // as release 0.7.0 deletes it
+	c.apply(catalog.SetUser{Name: "b", Remove: scramMechanisms}) // as a mirror deletes it
 	for _, user := range []string{"a=2", "b=2", "edited=2"} {
 		c.store(user, "by hand")
 	}
@@ -135,11 +146,78 @@ func TestOutdatedSetNamesUnlistedUsers(t *testing.T) {
 	first := declare("clients", "shop=1")
 	c.start("shop=1", false, first)
 	c.start("shop=1 temp=1", false, declare("clients", "shop=1 temp=1"))
-	c.start("shop=1 temp=1", true, first)
-	plan, _ := planDeclared(c.image, []config.DeclaredUsers{first}, rand.Reader)
+	c.on(2).start("shop=1 temp=1", true, first)
+	plan, _ := planDeclared(c.image, c.next, []config.DeclaredUsers{first}, rand.Reader)
 	want := []any{"variable", "clients", "unlisted", "temp",
 		"hint", "update the variables; unlisted users can log in until you run `millrace user delete`"}
 	if got := plan.outdated[0].attributes(); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
+}
+
+func TestRollbackOfDeclaredUsers(t *testing.T) {
+	c := newDeclaredCluster(t)
+	a, b := declare("clients", "shop=1 former=1"), declare("clients", "shop=2 contractor=1")
+	const inA, inB = "shop=1 former=1", "shop=2 contractor=1"
+	for range 2 {
+		for node := range int32(3) {
+			c.on(node).start(inA, false, a)
+		}
+		c.on(0).start(inB, false, b)
+		c.on(1).start(inB, true, a) // it restarts before the deployment reaches it
+		c.on(1).start(inB, false, b)
+		c.on(0).start(inA, false, a)
+		c.on(1).start(inA, true, b) // and before the rollback reaches it
+	}
+}
+
+func TestLateAndEmptyBrokersChangeNoUsers(t *testing.T) {
+	c := newDeclaredCluster(t)
+	a, b, last := declare("clients", "shop=1"), declare("clients", "shop=2"), declare("clients", "shop=3")
+	c.on(2).start("shop=1", false, a, declare("broker", ""))
+	c.on(1).start("shop=2 admin=2", false, b, declare("broker", "admin=2"))
+	c.on(1).start("shop=3", false, last, declare("broker", ""))
+	for range 2 {
+		c.on(2).start("shop=3", true, b, declare("broker", "admin=2"))
+	}
+	c.on(1).next.directory = catalog.ID{99}
+	c.start("shop=3", true, b)
+}
+
+func TestRecordsOfRemovedBrokersAreDeleted(t *testing.T) {
+	c := newDeclaredCluster(t)
+	c.on(7).start("shop=1", false, declare("clients", "shop=1"))
+	removed := c.next.key()
+	c.on(1).start("shop=2", false, declare("clients", "shop=2"))
+	if c.image.HasDocument(removed) {
+		t.Errorf("got the document %s, want it deleted", removed)
+	}
+}
+
+func TestUndeclaredUsersAreNamed(t *testing.T) {
+	c := newDeclaredCluster(t)
+	a, b := declare("clients", "kept=1 shop=1 edited=1"), declare("clients", "kept=1 shop=2 edited=2 contractor=1")
+	c.on(1).start("kept=1 shop=1 edited=1", false, a)
+	c.on(1).start("kept=1 shop=2 edited=2 contractor=1", false, b)
+	c.store("edited=3", "by hand")
+	latest := c.next
+	for range 2 {
+		c.on(2).start("kept=1 shop=2 edited=3 contractor=1", true, a)
+	}
+	want := func(running []declarer, commands ...string) {
+		t.Helper()
+		var got []string
+		for _, u := range findUndeclared(c.image, c.next, []config.DeclaredUsers{a}, append(running, c.next)) {
+			got = append(got, u.Command)
+		}
+		if !slices.Equal(got, commands) {
+			t.Errorf("got the commands %q, want %q", got, commands)
+		}
+	}
+	want([]declarer{latest})
+	want(nil, "user delete contractor", "user password shop")
+	c.change(catalog.SetUser{Name: "contractor", Remove: scramMechanisms})
+	want(nil, "user password shop")
+	c.store("shop=1", "by hand")
+	want(nil)
 }

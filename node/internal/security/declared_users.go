@@ -39,6 +39,10 @@ func (s *Service) applyDeclaredUsers() {
 	}
 }
 
+func (s *Service) declarer() declarer {
+	return declarer{s.broker.Config.NodeID, s.broker.Store.Identity().Directory}
+}
+
 func (s *Service) startEnded() bool {
 	_, ended := s.broker.Failed().Try()
 	if cancel := s.broker.Config.Cancel; cancel != nil && !ended {
@@ -60,7 +64,7 @@ func (s *Service) tryDeclaredUsers() error {
 	}
 	const hashesPerUser = 5
 	b.Host.Tasks.Compute("login", users*hashesPerUser*login.LeastIterations*computePerIteration, func() {
-		plan, err = planDeclared(image, b.Config.DeclaredUsers, b.Host.Secure)
+		plan, err = planDeclared(image, s.declarer(), b.Config.DeclaredUsers, b.Host.Secure)
 	})
 	if err != nil {
 		return err

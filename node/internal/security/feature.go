@@ -5,6 +5,7 @@ import (
 	"millrace/internal/api/health"
 	"millrace/node/access"
 	"millrace/node/catalog"
+	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/store"
 )
@@ -18,6 +19,8 @@ type Service struct {
 	passwords  *passwordCache
 	http       httpLogins
 	hasSubject SubjectLookup
+	// undeclaredOfFiles is what ReportUndeclared was last given.
+	undeclaredOfFiles *host.Snapshot[[]health.Undeclared]
 }
 
 // New returns the feature for a broker.
@@ -46,6 +49,7 @@ func New(b *core.Broker, hasSubject SubjectLookup) *Service {
 		},
 		Start: s.applyDeclaredUsers,
 		Init: func() (err error) {
+			s.undeclaredOfFiles = host.NewSnapshot(b.Host.Tasks, new([]health.Undeclared))
 			if err = s.initHTTPLogins(&b.Config); err != nil {
 				return err
 			}
@@ -53,8 +57,12 @@ func New(b *core.Broker, hasSubject SubjectLookup) *Service {
 			return err
 		},
 		Metrics:        func(*store.Overview) []core.Metric { return certificateMetrics(&b.Config) },
-		OwnProblems:    func(*catalog.Image) []health.Problem { return certificateProblems(&b.Config, b.Host.Clock.Wall()) },
+		OwnProblems:    s.ownProblems,
 		NewSASLSession: s.newSession,
 	}
 	return s
+}
+
+func (s *Service) ownProblems(image *catalog.Image) []health.Problem {
+	return append(certificateProblems(&s.broker.Config, s.broker.Host.Clock.Wall()), s.undeclaredProblems(image)...)
 }

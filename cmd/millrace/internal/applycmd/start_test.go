@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -101,10 +102,8 @@ func TestSecretsFollowTheStart(t *testing.T) {
 	start := func(password, text string) *apply.Spec {
 		c.write("password", password)
 		spec := must(apply.Load([]string{c.write("a.yaml", "owner: a\n"+user+text)}, nil))
-		if err := startapply.AdmitSecrets(t.Context(), slog.New(slog.DiscardHandler), cluster, spec); err != nil {
-			t.Fatal(err)
-		}
-		if err := startapply.ApplyFresh(t.Context(), slog.New(slog.DiscardHandler), cluster, spec); err != nil {
+		admitted := must(cluster.Admit(t.Context(), spec, brokerOne))
+		if err := startapply.ApplyDue(t.Context(), slog.New(slog.DiscardHandler), cluster, admitted.Due); err != nil {
 			t.Fatal(err)
 		}
 		return spec
@@ -125,26 +124,107 @@ func TestSecretsFollowTheStart(t *testing.T) {
 	c.apply("a", user, "--dry-run").want(ok, same, matches)
 }
 
-func TestStartAppliesEachSetOfSecretsOnce(t *testing.T) {
+func TestStartAppliesNoOutdatedSecrets(t *testing.T) {
 	t.Parallel()
 	c, sasl := guarded(t)
 	cluster := c.direct()
 	const user = "users: {bob: {password: {file: password}}}\n"
-	start := func(password, text, wantPassword string) {
+	start := func(n apply.Node, password, text, wantPassword string) {
 		t.Helper()
 		c.write("password", password)
-		log := startWith(t, cluster, c.write("a.yaml", "owner: a\n"+user+text))
+		log := startWith(t, cluster, n, c.write("a.yaml", "owner: a\n"+user+text))
 		if warned := strings.Contains(log, "were applied before"); warned != (password != wantPassword) {
 			t.Fatalf("%s: got the log %q, want a warning only for an old password", password, log)
 		}
 		c.as(sasl, "bob", wantPassword).run("topic list").want(ok)
 	}
-	start("one", "", "one")
-	start("two", "", "two")
-	start("one", "", "two")
-	start("one", readers("new"), "two")
+	start(brokerOne, "one", "", "one")
+	start(brokerTwo, "one", "", "one")
+	start(brokerOne, "two", "", "two")
+	start(brokerTwo, "one", "", "two") // stale
+	start(brokerTwo, "one", readers("new"), "two")
 	c.run("acl list").want(ok, "new")
-	start("three", readers("newer"), "three")
+	start(brokerOne, "three", readers("new"), "three")
+	start(brokerTwo, "two", readers("new"), "three") // late
+	start(apply.Node{ID: 1, Directory: "empty"}, "two", readers("new"), "three")
+	start(brokerTwo, "three", readers("new"), "three")
+	start(brokerTwo, "two", readers("new"), "two")   // a rollback
+	start(brokerOne, "three", readers("new"), "two") // which has yet to reach this broker
+}
+
+var brokerOne, brokerTwo = apply.Node{ID: 1, Directory: "one"}, apply.Node{ID: 2, Directory: "two"}
+
+func TestStartReturnsToAnEarlierFile(t *testing.T) {
+	t.Parallel()
+	c, _ := guarded(t)
+	cluster := c.direct()
+	content := func(size string) string { return "topics: {t: {configs: {max.message.bytes: " + size + "}}}\n" }
+	start := func(n apply.Node, text, wantSize string) {
+		t.Helper()
+		startWith(t, cluster, n, c.write("a.yaml", "owner: a\n"+text))
+		c.run("export --no-schemas").want(ok, wantSize)
+	}
+	first, second, third := content("11111")+readers("reader"), content("22222"), content("33333")
+	start(brokerOne, first, "11111")
+	start(brokerTwo, first, "11111")
+	start(brokerOne, second, "22222")
+	c.run("acl remove reader read t").want(ok)
+	start(brokerTwo, first, "22222") // stale
+	start(brokerOne, third, "33333")
+	start(brokerTwo, second, "33333") // late
+	c.run("acl list").want(ok, "!reader")
+	start(brokerOne, first, "11111")
+	c.run("acl list").want(ok, "reader")
+	start(brokerTwo, second, "11111")
+
+	// A return that is interrupted is repeated, and a file that `millrace apply` has put in force supersedes the broker's.
+	spec := must(apply.Load([]string{c.write("a.yaml", "owner: a\n"+third)}, nil))
+	must(cluster.Admit(t.Context(), spec, brokerOne))
+	if must(cluster.AppliedCompletely(t.Context(), spec, brokerOne)) {
+		t.Error("got a completely applied file after the interruption, want an incomplete one")
+	}
+	start(brokerOne, third, "33333")
+	c.apply("a", second).want(ok)
+	start(brokerOne, third, "22222")
+}
+
+func TestSkippedFileNamesWhatStaysInForce(t *testing.T) {
+	t.Parallel()
+	c, _ := guarded(t)
+	cluster := c.direct()
+	start := func(n apply.Node, password string, users ...string) *apply.Spec {
+		c.write("password", password)
+		text := "owner: a\nusers:\n"
+		for _, name := range users {
+			text += "  " + name + ": {password: {file: password}}\n"
+		}
+		path := c.write("a.yaml", text)
+		startWith(t, cluster, n, path)
+		return must(apply.Load([]string{path}, nil))
+	}
+	var spec *apply.Spec
+	want := func(wantSettled bool, commands ...string) {
+		t.Helper()
+		all, settled, err := cluster.Undeclared(t.Context(), spec, brokerTwo)
+		var got []string
+		for _, u := range all {
+			got = append(got, u.Command)
+		}
+		if err != nil || settled != wantSettled || !slices.Equal(got, commands) {
+			t.Fatalf("got the commands %q, settled=%t and %v, want %q and settled=%t", got, settled, err, commands, wantSettled)
+		}
+	}
+	start(brokerOne, "one", "bob")
+	start(brokerOne, "two", "bob", "contractor")
+	spec = start(brokerTwo, "one", "bob")
+	want(false) // broker 1 is running
+	start(apply.Node{ID: 1, Directory: "empty"}, "one", "bob")
+	applyFile := "apply " + spec.Files()[0]
+	want(false, "user delete contractor", applyFile)
+	c.run(applyFile).want(ok)
+	want(false, "user delete contractor")
+	c.run("user delete contractor --yes").want(ok)
+	want(true)
 }
 
 func TestPasswordChangedByOtherMeans(t *testing.T) {
@@ -163,15 +243,14 @@ func TestPasswordChangedByOtherMeans(t *testing.T) {
 }
 
 // startWith does with a file what a broker's start does, and returns the log.
-func startWith(t *testing.T, cluster *apply.Cluster, path string) string {
+func startWith(t *testing.T, cluster *apply.Cluster, n apply.Node, path string) string {
 	t.Helper()
 	spec := must(apply.Load([]string{path}, nil))
 	var log bytes.Buffer
 	logger := slog.New(slog.NewTextHandler(&log, nil))
-	admitted := startapply.AdmitSecrets(t.Context(), logger, cluster, spec)
-	fresh, _, err := cluster.SplitApplied(t.Context(), spec)
-	if err = errors.Join(admitted, err); err == nil {
-		err = startapply.ApplyFresh(t.Context(), logger, cluster, fresh)
+	admitted, err := startapply.Admit(t.Context(), logger, cluster, spec, n)
+	if err == nil {
+		err = startapply.ApplyDue(t.Context(), logger, cluster, admitted.Due)
 	}
 	if err = errors.Join(err, startapply.ApplySecrets(t.Context(), logger, cluster, spec)); err != nil {
 		t.Fatalf("got %v and the log %q, want no error", err, log.String())
@@ -189,7 +268,7 @@ func TestStartBringsNoLeakedPasswordBack(t *testing.T) {
 		for _, name := range users {
 			text += "  " + name + ": {password: {file: password}}\n"
 		}
-		return startWith(t, cluster, c.write("a.yaml", text))
+		return startWith(t, cluster, brokerOne, c.write("a.yaml", text))
 	}
 	c.write("password", "leaked")
 	start("bob", "eve")

@@ -28,7 +28,7 @@ const (
 	startAttempts = 4
 	startPause    = time.Second
 	startClientID = "millrace-apply"
-	// repairInterval is how often a broker that has failed looks whether its files have been applied since.
+	// repairInterval is how often a broker that has failed or skipped its files looks at what has become of that.
 	repairInterval = 5 * time.Second
 )
 
@@ -63,7 +63,7 @@ func NewStartup(path string, properties map[string]string) (*Startup, error) {
 // Background is the work of a Startup that continues after the broker is ready.
 type Background struct {
 	cancel context.CancelFunc
-	// done covers the files, and watching the wait for the repair of a failure.
+	// done covers the files, and watching the updates of the health warnings.
 	done, watching sync.WaitGroup
 }
 
@@ -79,10 +79,9 @@ func (b *Background) Stop() {
 // Wait returns when the files have been applied and compared, or that has failed.
 func (b *Background) Wait() { b.done.Wait() }
 
-// Run applies each file, and each file's set of secrets, unless it was applied before: a broker that restarts with an old file
-// must not bring back a revoked ACL or password. A failure is logged and shown in the cluster's health, because a file must not keep a
-// cluster from serving its clients.
-// Hashing secrets and comparing the other files continue after it returns.
+// Run applies each file, and each file's set of secrets, unless it is in force or outdated: a stale broker must not bring back a
+// revoked ACL or password. A failure is logged and shown in the cluster's health, because a file must not keep a cluster from
+// serving its clients. Hashing secrets and comparing the other files continue after it returns.
 func (st *Startup) Run(ctx context.Context, b *node.Broker, log *slog.Logger) *Background {
 	for _, skipped := range st.spec.Skipped {
 		log.Warn("--apply skips an entry of its directory", "path", skipped.Path, "reason", skipped.Reason)
@@ -98,15 +97,12 @@ func (st *Startup) Run(ctx context.Context, b *node.Broker, log *slog.Logger) *B
 	defer cancel()
 	applied := &apply.Spec{}
 	failed := st.reportFailure(ctx, b, log, retryAtStart(limited, func() error {
-		if err := AdmitSecrets(limited, log, cluster, st.spec); err != nil {
-			return err
-		}
-		fresh, others, err := cluster.SplitApplied(limited, st.spec)
+		admitted, err := Admit(limited, log, cluster, st.spec, nodeOf(b))
 		if err != nil {
 			return err
 		}
-		applied = others
-		return ApplyFresh(limited, log, cluster, fresh)
+		applied = admitted.Applied
+		return ApplyDue(limited, log, cluster, admitted.Due)
 	}))
 
 	later, stop := context.WithCancel(context.WithoutCancel(ctx)) // ctx ends with the start
@@ -115,13 +111,16 @@ func (st *Startup) Run(ctx context.Context, b *node.Broker, log *slog.Logger) *B
 	background.done.Go(func() {
 		err := retryAtStart(later, func() error { return ApplySecrets(later, log, cluster, st.spec) })
 		secretsFailed := st.reportFailure(later, b, log, err)
+		settled := st.reportUndeclared(later, b, cluster)
 		stopWaiting()
 		compareApplied(later, log, cluster, applied)
 		background.watching.Go(func() {
 			defer pool.Close()
 			defer cluster.Admin.Kafka.Close()
-			if failed || secretsFailed {
-				st.awaitRepair(later, b, cluster)
+			repaired := !failed && !secretsFailed
+			for !(repaired && settled) && ctxtime.Sleep(later, repairInterval) == nil {
+				repaired = repaired || st.reportRepair(later, b, cluster)
+				settled = settled || st.reportUndeclared(later, b, cluster)
 			}
 		})
 	})
@@ -148,19 +147,32 @@ func (st *Startup) connect(b *node.Broker, pool *bridge.Pool) (*apply.Cluster, e
 	}, nil
 }
 
-// awaitRepair ends the health warning once the files have been applied. It reads them again, since the repair may be a
-// correction of them.
-func (st *Startup) awaitRepair(ctx context.Context, b *node.Broker, cluster *apply.Cluster) {
-	for ctxtime.Sleep(ctx, repairInterval) == nil {
-		spec, err := apply.Load([]string{st.path}, nil)
-		if err != nil {
-			spec = st.spec
-		}
-		if complete, _ := cluster.AppliedCompletely(ctx, spec); complete { // the warning stays after an error
-			b.Gateway().ReportApplyFailure("")
-			return
-		}
+func nodeOf(b *node.Broker) apply.Node {
+	return apply.Node{ID: b.NodeID(), Directory: b.Gateway().DirectoryID()}
+}
+
+// reportRepair ends the health warning and returns true if the files have been applied. It reads them again, since the
+// repair may be a correction of them.
+func (st *Startup) reportRepair(ctx context.Context, b *node.Broker, cluster *apply.Cluster) bool {
+	spec, err := apply.Load([]string{st.path}, nil)
+	if err != nil {
+		spec = st.spec
 	}
+	complete, _ := cluster.AppliedCompletely(ctx, spec, nodeOf(b)) // the warning stays after an error
+	if complete {
+		b.Gateway().ReportApplyFailure("")
+	}
+	return complete
+}
+
+// reportUndeclared shows in the cluster's health what skipped files have left in force. It returns true if that needs no update.
+func (st *Startup) reportUndeclared(ctx context.Context, b *node.Broker, cluster *apply.Cluster) bool {
+	all, settled, err := cluster.Undeclared(ctx, st.spec, nodeOf(b))
+	if err != nil { // the last report stays
+		return false
+	}
+	b.Gateway().ReportUndeclared(all)
+	return settled
 }
 
 // reportFailure logs an error, and shows it in the cluster's health. It returns false if there is none to report.
@@ -186,35 +198,35 @@ func retryAtStart(ctx context.Context, do func() error) error {
 	}
 }
 
-// AdmitSecrets lets Cluster.ApplySecrets set the secrets that were not applied before, and warns of outdated ones.
-func AdmitSecrets(ctx context.Context, log *slog.Logger, cluster *apply.Cluster, spec *apply.Spec) error {
-	outdated, err := cluster.AdmitSecrets(ctx, spec)
-	if len(outdated) > 0 {
+// Admit is Cluster.Admit, and warns of outdated secrets.
+func Admit(ctx context.Context, log *slog.Logger, cluster *apply.Cluster, spec *apply.Spec, n apply.Node) (*apply.Admission, error) {
+	admitted, err := cluster.Admit(ctx, spec, n)
+	if err == nil && len(admitted.OutdatedSecrets) > 0 {
 		log.Warn("these credentials were applied before, and are not applied again; the cluster's stay in force",
-			"files", outdated, "hint", "update the secrets, or go back with `millrace user password` or `millrace apply`")
+			"files", admitted.OutdatedSecrets, "hint", "update the secrets, or go back with `millrace user password` or `millrace apply`")
 	}
-	return err
+	return admitted, err
 }
 
-// ApplyFresh applies files that were not applied before, without their secrets.
-func ApplyFresh(ctx context.Context, log *slog.Logger, cluster *apply.Cluster, fresh *apply.Spec) error {
-	if len(fresh.Files()) == 0 {
+// ApplyDue applies the files that Admit has found due, without their secrets.
+func ApplyDue(ctx context.Context, log *slog.Logger, cluster *apply.Cluster, due *apply.Spec) error {
+	if len(due.Files()) == 0 {
 		return nil
 	}
-	plan, err := cluster.Plan(ctx, fresh, apply.Options{DeferSecrets: true, AtStart: true})
+	plan, err := cluster.Plan(ctx, due, apply.Options{DeferSecrets: true, AtStart: true})
 	if err != nil {
 		return err
 	}
 	if err := cluster.Apply(ctx, plan); err != nil {
 		return err
 	}
-	log.Info("applied the files of --apply", "files", fresh.Files(), "changes", len(plan.Changes))
+	log.Info("applied the files of --apply", "files", due.Files(), "changes", len(plan.Changes))
 	logLeftAlone(log, plan.LeftAlone)
 	logRemaining(log, plan)
 	return nil
 }
 
-// ApplySecrets sets the secrets that AdmitSecrets and ApplyFresh have left for later.
+// ApplySecrets sets the secrets that Admit and ApplyDue have left for later.
 func ApplySecrets(ctx context.Context, log *slog.Logger, cluster *apply.Cluster, spec *apply.Spec) error {
 	leftAlone, err := cluster.ApplySecrets(ctx, spec)
 	logLeftAlone(log, leftAlone)

@@ -144,7 +144,7 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 	f.BoolVar(&o.kafkaEnv, "kafka-env", false, "read the KAFKA_ variables of the Apache, Confluent and Bitnami images")
 	f.BoolVar(&o.printConfig, "print-config", false, "print each effective setting with its source, and those that are not used; start nothing")
 	f.StringVar(&o.topics, "create-topics", "", "`TOPICS` to create if they are missing, comma separated: a NAME, or NAME:PARTITIONS, to which :REPLICAS and :CLEANUP.POLICY may be added")
-	f.StringVar(&o.apply, "apply", "", "apply this YAML `FILE` or directory before the broker is ready, unless the same content was applied before; see docs/apply.md")
+	f.StringVar(&o.apply, "apply", "", "apply this YAML `FILE` or directory before the broker is ready, unless its content is in force or outdated; see docs/apply.md")
 	f.StringVar(&o.logLevel, "log-level", "warn", "minimum log level: debug, info, warn or error")
 	f.StringVar(&o.audit, "audit", "", "append an audit log to this FILE, as JSON lines: changes to topics, configs, users and ACLs, and denied requests")
 	f.IntVar(&o.nodeID, "node-id", 1, "ID of this broker; a data directory keeps the ID that it was created with")
