@@ -51,6 +51,8 @@ const (
 	procedureQuorum     = "quorum recovery"
 	procedureMistakes   = "recovery mistakes"
 	procedureSnapshots  = "return to snapshots"
+	procedureCopy       = "started copy"
+	procedureDeclared   = "declared users"
 )
 
 func procedureKinds() []procedureKind {
@@ -81,6 +83,8 @@ func procedureKinds() []procedureKind {
 			avoided: []*checks.Exemption{checks.AvoidMovesBetweenSnapshots, checks.AvoidRestartBetweenSnapshots}},
 		{name: procedureMistakes, check: checks.E4, chance: 0.3, atEnd: true, run: makeRecoveryMistakes},
 		{name: procedureNamespaces, check: checks.O18, chance: 0.1, atEnd: true, run: shareCluster},
+		{name: procedureCopy, check: checks.O21, chance: 0.1, atEnd: true, run: startCopy},
+		{name: procedureDeclared, check: checks.O22, chance: 0.1, atEnd: true, run: revertUsers},
 		{name: procedureQuorum, check: checks.O12, atEnd: true, destructive: true, run: recoverQuorum,
 			avoided: []*checks.Exemption{checks.AvoidCrashedSurvivor}},
 	}

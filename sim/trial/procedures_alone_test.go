@@ -52,3 +52,7 @@ func TestRelaxedConfigs(t *testing.T) { testAlone(t, procedureRelaxed) }
 func TestErasure(t *testing.T) { testAlone(t, procedureErasure) }
 
 func TestNamespaces(t *testing.T) { testAlone(t, procedureNamespaces) }
+
+func TestStartedCopy(t *testing.T) { testAlone(t, procedureCopy) }
+
+func TestDeclaredUsers(t *testing.T) { testAlone(t, procedureDeclared) }

@@ -141,6 +141,12 @@ var (
 	O20 = define("O20", Procedures,
 		"concurrent creations fill a namespace's limit on partitions exactly",
 		"a team passes its limit, or cannot use it")
+	O21 = define("O21", Procedures,
+		"a copy of a running broker's directory is refused for good, and the original keeps its records and can restart",
+		"a cloned machine stops a broker, or takes its place without the latest records")
+	O22 = define("O22", Procedures,
+		"new and rolled-back sets of declared users take effect, and those of stale or late brokers do not",
+		"a removed user or a withdrawn password still works")
 )
 
 // The checks of an operator's mistakes during a recovery.
