@@ -10,7 +10,8 @@ import (
 type SchemaStore interface {
 	// Local returns the image that the broker has now, without waiting. The first call starts reading the registry's topic.
 	Local() *schemas.Image
-	// Latest returns an image with every write that was acknowledged before the call. On an error the image is that of Local.
+	// Latest returns an image with every write that was acknowledged before the call. On an error the image is that of Local,
+	// and what it lacks may exist. After schemas.ErrNotLoaded it lacks everything.
 	Latest(timeout time.Duration) (*schemas.Image, error)
 	// Change decides on the latest image and appends the records as one batch, deciding again after a lost race. It creates the
 	// topic if necessary. An error of decide is returned as it is, and no records mean no write. The returned image includes the

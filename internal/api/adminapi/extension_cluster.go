@@ -28,6 +28,9 @@ type RegistryAddress struct {
 // InstanceHeader is the header of a 401 response that holds RegistryAddress.Instance.
 const InstanceHeader = "Millrace-Instance"
 
+// StaleHeader is the header of a response of the Schema Registry that may lack acknowledged changes.
+const StaleHeader = "Millrace-Stale"
+
 // BrokerDetails is what the cluster metadata records about a broker beyond Kafka's protocol.
 type BrokerDetails struct {
 	Broker int32 `json:"broker"`

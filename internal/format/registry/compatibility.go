@@ -14,8 +14,9 @@ import (
 // Check returns the reasons why a schema is not compatible with a version. Version 0 compares it with the versions that a
 // registration would. For that and for Latest, a subject without versions has no reasons. Verbose reasons have the rule, the path
 // and the remedy.
-func (s *Service) Check(ctx context.Context, a Authorizer, subject string, version int32, r Registration, verbose bool) ([]string, error) {
-	m, subject, err := s.describe(ctx, a, subject)
+func (s *Service) Check(ctx context.Context, a Authorizer, subject string, version int32, r Registration, verbose bool) (_ []string, err error) {
+	m, fresh, subject, err := s.describe(ctx, a, subject)
+	defer fresh.qualify(&err)
 	if err != nil {
 		return nil, err
 	}
@@ -38,6 +39,9 @@ func (s *Service) Check(ctx context.Context, a Authorizer, subject string, versi
 		earlier = []*schemas.Version{v}
 	} else if version > 0 {
 		return nil, public(schemas.NoVersion(version))
+	}
+	if err := fresh.unlessEmpty(len(earlier)); err != nil {
+		return nil, err
 	}
 	return append(reservedFieldConflicts(m, subject, parsed, c.Metadata), m.IncompatibilitiesWith(subject, c, earlier)...), nil
 }
@@ -135,7 +139,8 @@ func asRefusal(direction string, version int32, i schema.Incompatibility) string
 // Reinterpreted says where a schema gives the records of a subject's latest version another meaning. It is empty if either
 // cannot be read, which Check reports.
 func (s *Service) Reinterpreted(ctx context.Context, a Authorizer, subject string, r Registration) (warnings []string) {
-	m, subject, err := s.describe(ctx, a, subject)
+	m, fresh, subject, err := s.describe(ctx, a, subject)
+	defer fresh.qualify(&err)
 	if err != nil || requireReferences(a, m, subject, r.References) != nil {
 		return nil
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // CheckImport returns the error that Register would return in the mode IMPORT. It changes nothing.
-func (s *Service) CheckImport(ctx context.Context, a Authorizer, subject string, r Registration) error {
+func (s *Service) CheckImport(a Authorizer, subject string, r Registration) error {
 	subject = schemas.Canonical(subject)
 	for _, need := range []permission{onCluster(access.Alter), onSubject(a, access.Write, subject)} {
 		if err := need.require(a); err != nil {
@@ -19,20 +19,28 @@ func (s *Service) CheckImport(ctx context.Context, a Authorizer, subject string,
 	if err := s.store().Writable(writeTimeout); err != nil {
 		return public(err)
 	}
-	m := s.latest(ctx).Importing()
+	m, err := s.store().Latest(writeTimeout)
+	if err != nil {
+		return public(err)
+	}
+	m = m.Importing()
 	if target := m.Target(subject); target != subject {
 		return refuse(schemas.InvalidSubject, "The subject is an alias of '%s' here.", target)
 	}
-	_, _, err := s.decide(a, m, subject, r)
+	_, _, err = s.decide(a, m, subject, r)
 	return public(err)
 }
 
 // CheckConfig returns the error that SetConfig would return in the mode IMPORT. It changes nothing.
-func (s *Service) CheckConfig(ctx context.Context, a Authorizer, scope string, c schemas.Config, unset ...string) error {
+func (s *Service) CheckConfig(a Authorizer, scope string, c schemas.Config, unset ...string) error {
 	if err := onCluster(access.Alter).require(a); err != nil {
 		return err
 	}
-	_, err := s.updateConfig(s.latest(ctx).Importing(), schemas.Canonical(scope), c, unset)
+	m, err := s.store().Latest(writeTimeout)
+	if err != nil {
+		return public(err)
+	}
+	_, err = s.updateConfig(m.Importing(), schemas.Canonical(scope), c, unset)
 	return public(err)
 }
 

@@ -61,7 +61,10 @@ func (s *Service) Inspect(ctx context.Context, a Authorizer) (Report, error) {
 	if err := onCluster(access.Describe).require(a); err != nil {
 		return Report{}, err
 	}
-	m := s.latest(ctx)
+	m, err := s.confirmed(ctx)
+	if err != nil {
+		return Report{}, err
+	}
 	report := Report{Schemas: m.Len(), Problems: []Problem{}, WithoutTopic: withoutTopic(a, m)}
 	add := func(kind, format string, args ...any) {
 		repairable := kind == "MISSING_TOMBSTONES" || kind == "RECORDS_LOST" || kind == "ID_OVERWRITTEN"

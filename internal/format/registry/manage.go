@@ -30,10 +30,13 @@ func deletion(a Authorizer, subject string, permanent bool) (need permission, ve
 }
 
 // DeleteSubject deletes all versions of a subject, and returns their numbers.
-func (s *Service) DeleteSubject(ctx context.Context, a Authorizer, subject string, permanent bool) (versions []int32, err error) {
-	subject = s.latest(ctx).Target(schemas.Canonical(subject))
+func (s *Service) DeleteSubject(ctx context.Context, a Authorizer, name string, permanent bool) (versions []int32, err error) {
+	_, subject := s.target(ctx, name)
 	need, verb := deletion(a, subject, permanent)
 	err = s.manage(ctx, a, need, fmt.Sprintf("%s subject %q", verb, subject), func(m *schemas.Image) (records []schemas.Record, err error) {
+		if err := requireTarget(m, name, subject); err != nil {
+			return nil, err
+		}
 		versions, records, err = m.DeleteSubject(subject, permanent)
 		return m.RetireIDs(subject, records), nameReferrers(a, m, err)
 	})
@@ -41,13 +44,16 @@ func (s *Service) DeleteSubject(ctx context.Context, a Authorizer, subject strin
 }
 
 // DeleteVersion deletes a version, or the Latest, and returns its number.
-func (s *Service) DeleteVersion(ctx context.Context, a Authorizer, subject string, version int32, permanent bool) (number int32, err error) {
-	subject = s.latest(ctx).Target(schemas.Canonical(subject))
+func (s *Service) DeleteVersion(ctx context.Context, a Authorizer, name string, version int32, permanent bool) (number int32, err error) {
+	_, subject := s.target(ctx, name)
 	need, verb := deletion(a, subject, permanent)
 	if err := need.require(a); err != nil {
 		return 0, err
 	}
 	wrote, err := s.change(ctx, func(m *schemas.Image) (records []schemas.Record, err error) {
+		if err := requireTarget(m, name, subject); err != nil {
+			return nil, err
+		}
 		number, records, err = m.DeleteVersion(subject, version, permanent)
 		return m.RetireIDs(subject, records), nameReferrers(a, m, err)
 	})
@@ -67,9 +73,13 @@ func (s *Service) DeleteContext(ctx context.Context, a Authorizer, name string) 
 
 // Config returns the settings of a scope: a subject, a context (":.x:"), or the whole registry (""). Unless inherit is set, a subject
 // or context must have its own.
-func (s *Service) Config(ctx context.Context, a Authorizer, scope string, inherit bool) (schemas.Config, error) {
+func (s *Service) Config(ctx context.Context, a Authorizer, scope string, inherit bool) (_ schemas.Config, err error) {
 	scope = schemas.Canonical(scope)
-	m := s.latest(ctx)
+	m, fresh, err := s.latest(ctx)
+	if err != nil {
+		return schemas.Config{}, err
+	}
+	defer fresh.qualify(&err)
 	if err := toRead(a, m, scope).require(a); err != nil {
 		return schemas.Config{}, err
 	}
@@ -120,9 +130,13 @@ func (s *Service) DeleteConfig(ctx context.Context, a Authorizer, scope string) 
 }
 
 // Mode returns the mode of a scope. Unless inherit is set, a subject or context must have its own.
-func (s *Service) Mode(ctx context.Context, a Authorizer, scope string, inherit bool) (schemas.Mode, error) {
+func (s *Service) Mode(ctx context.Context, a Authorizer, scope string, inherit bool) (_ schemas.Mode, err error) {
 	scope = schemas.Canonical(scope)
-	m := s.latest(ctx)
+	m, fresh, err := s.latest(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer fresh.qualify(&err)
 	if err := toRead(a, m, scope).require(a); err != nil {
 		return "", err
 	}

@@ -61,8 +61,12 @@ func (s *Service) Parse(r Registered) (schema.Schema, error) {
 func (s *Service) MixedIndexes(r Registered) bool { return s.store().Local().MixedIndexes(r.stored) }
 
 // HighestID returns the highest id that a context has ever had.
-func (s *Service) HighestID(ctx context.Context, schemaContext string) int32 {
-	return s.latest(ctx).HighestID(schemaContext)
+func (s *Service) HighestID(ctx context.Context, schemaContext string) (int32, error) {
+	m, err := s.confirmed(ctx) // a lower one would let an import give ids out again
+	if err != nil {
+		return 0, err
+	}
+	return m.HighestID(schemaContext), nil
 }
 
 // Filter selects versions.
@@ -91,8 +95,12 @@ func (f Filter) matches(subject string) bool {
 const AllContexts = ":*:"
 
 // List returns the versions that the user may describe, by subject and version.
-func (s *Service) List(ctx context.Context, a Authorizer, f Filter) (list []Registered) {
-	m, prefix := s.latest(ctx), schemas.Canonical(f.Prefix)
+func (s *Service) List(ctx context.Context, a Authorizer, f Filter) (list []Registered, _ error) {
+	m, fresh, err := s.latest(ctx)
+	if err != nil {
+		return nil, err
+	}
+	prefix := schemas.Canonical(f.Prefix)
 	if f.Aliases || strings.HasPrefix(f.Prefix, AllContexts) {
 		prefix = ""
 	}
@@ -113,12 +121,16 @@ func (s *Service) List(ctx context.Context, a Authorizer, f Filter) (list []Regi
 		r.Aliases = aliases[v.Subject]
 		list = append(list, r)
 	}
-	return slices.DeleteFunc(list, func(r Registered) bool { return f.RuleType != "" && !r.RuleSet.HasRuleType(f.RuleType) })
+	list = slices.DeleteFunc(list, func(r Registered) bool { return f.RuleType != "" && !r.RuleSet.HasRuleType(f.RuleType) })
+	return list, fresh.unlessEmpty(len(list))
 }
 
 // Contexts returns the default context, and those that the user may describe, or of which the user may describe a subject.
-func (s *Service) Contexts(ctx context.Context, a Authorizer) []string {
-	m := s.latest(ctx)
+func (s *Service) Contexts(ctx context.Context, a Authorizer) ([]string, error) {
+	m, _, err := s.latest(ctx)
+	if err != nil {
+		return nil, err
+	}
 	return slices.DeleteFunc(m.Contexts(), func(name string) bool {
 		scope := schemas.Qualify(name, "")
 		if scope == "" || visible(a, m, scope) {
@@ -130,7 +142,7 @@ func (s *Service) Contexts(ctx context.Context, a Authorizer) []string {
 			}
 		}
 		return true
-	})
+	}), nil
 }
 
 // Namesakes returns the subjects of other contexts that a client may mean by a subject that the default context has never had.
@@ -145,15 +157,19 @@ func (s *Service) Namesakes(subject string) []string {
 }
 
 // describe returns the latest image and the subject that a name stands for, if the user may describe it.
-func (s *Service) describe(ctx context.Context, a Authorizer, name string) (*schemas.Image, string, error) {
-	m := s.latest(ctx)
+func (s *Service) describe(ctx context.Context, a Authorizer, name string) (*schemas.Image, freshness, string, error) {
+	m, fresh, err := s.latest(ctx)
+	if err != nil {
+		return nil, fresh, "", err
+	}
 	subject := m.Target(schemas.Canonical(name))
-	return m, subject, toRead(a, m, subject).require(a)
+	return m, fresh, subject, toRead(a, m, subject).require(a)
 }
 
 // Versions returns a subject's versions in ascending order: at least one.
 func (s *Service) Versions(ctx context.Context, a Authorizer, subject string, deleted bool) (list []Registered, err error) {
-	m, subject, err := s.describe(ctx, a, subject)
+	m, fresh, subject, err := s.describe(ctx, a, subject)
+	defer fresh.qualify(&err)
 	if err != nil {
 		return nil, err
 	}
@@ -172,8 +188,12 @@ func (s *Service) Version(ctx context.Context, a Authorizer, subject string, ver
 }
 
 // FindVersion is like Version, and can include soft-deleted versions.
-func (s *Service) FindVersion(ctx context.Context, a Authorizer, subject string, version int32, deleted bool) (Registered, error) {
-	m := s.latest(ctx)
+func (s *Service) FindVersion(ctx context.Context, a Authorizer, subject string, version int32, deleted bool) (_ Registered, err error) {
+	m, fresh, err := s.latest(ctx)
+	if err != nil {
+		return Registered{}, err
+	}
+	defer fresh.qualify(&err)
 	subject = m.Target(schemas.Canonical(subject))
 	if err := requireVersion(a, m, subject, version); err != nil {
 		return Registered{}, err
@@ -186,8 +206,9 @@ func (s *Service) FindVersion(ctx context.Context, a Authorizer, subject string,
 }
 
 // ReferencedBy returns the ids of the schemas that refer to a version and, unless deleted is set, are not soft-deleted.
-func (s *Service) ReferencedBy(ctx context.Context, a Authorizer, subject string, version int32, deleted bool) ([]int32, error) {
-	m, subject, err := s.describe(ctx, a, subject)
+func (s *Service) ReferencedBy(ctx context.Context, a Authorizer, subject string, version int32, deleted bool) (_ []int32, err error) {
+	m, fresh, subject, err := s.describe(ctx, a, subject)
+	defer fresh.qualify(&err)
 	if err != nil {
 		return nil, err
 	}
@@ -202,5 +223,5 @@ func (s *Service) ReferencedBy(ctx context.Context, a Authorizer, subject string
 		}
 	}
 	slices.Sort(ids)
-	return slices.Compact(ids), nil
+	return slices.Compact(ids), fresh.unlessEmpty(len(ids))
 }

@@ -11,9 +11,8 @@ import (
 )
 
 // Register adds a schema to a subject, or returns the version that it is already.
-func (s *Service) Register(ctx context.Context, a Authorizer, subject string, r Registration) (Registered, error) {
-	m := s.latest(ctx)
-	subject = m.Target(schemas.Canonical(subject))
+func (s *Service) Register(ctx context.Context, a Authorizer, name string, r Registration) (Registered, error) {
+	m, subject := s.target(ctx, name)
 	need := onSubject(a, access.Write, subject)
 	topic, createOnly := onNewSubject(a, subject)
 	createOnly = createOnly && !need.allowed(a) && r.Text != "" && r.ID <= 0
@@ -28,6 +27,9 @@ func (s *Service) Register(ctx context.Context, a Authorizer, subject string, r 
 	var decidedOn *schemas.Image
 	var err error
 	decide := func(m *schemas.Image) ([]schemas.Record, error) {
+		if err := requireTarget(m, name, subject); err != nil {
+			return nil, err
+		}
 		if m != decidedOn {
 			v, records, err = s.decide(a, m, subject, r)
 			decidedOn = m
@@ -79,8 +81,9 @@ func (s *Service) decide(a Authorizer, m *schemas.Image, subject string, r Regis
 }
 
 // Lookup returns the version of a subject that is the given schema.
-func (s *Service) Lookup(ctx context.Context, a Authorizer, subject string, r Registration, deleted bool) (Registered, error) {
-	m, subject, err := s.describe(ctx, a, subject)
+func (s *Service) Lookup(ctx context.Context, a Authorizer, subject string, r Registration, deleted bool) (_ Registered, err error) {
+	m, fresh, subject, err := s.describe(ctx, a, subject)
+	defer fresh.qualify(&err)
 	if err != nil {
 		return Registered{}, err
 	}

@@ -42,14 +42,19 @@ func firstUse(m *schemas.Image, s *schemas.Schema) (first *schemas.Version) {
 }
 
 // resolve trusts the broker's own image only for an exact match: a fallback is wrong if that image lacks the match.
-func (s *Service) resolve(ctx context.Context, a Authorizer, subject string, ref schemas.Ref, confirm bool) (*schemas.Image, *schemas.Schema, error) {
+func (s *Service) resolve(ctx context.Context, a Authorizer, subject string, ref schemas.Ref, confirm bool,
+) (_ *schemas.Image, _ *schemas.Schema, err error) {
 	subject = schemas.Canonical(subject)
 	m := s.store().Local()
 	found := m.Resolve(m.Target(subject), ref)
 	exact := found != nil && found.Context == schemas.ContextOf(subject) &&
 		(subject == "" || found.Context != schemas.DefaultContext || m.VersionByID(subject, found.ID) != nil)
 	if confirm && (!exact || (!s.options.OpenIDs && !schemaaccess.SchemaReadable(a, m, found))) {
-		m = s.latest(ctx)
+		var fresh freshness
+		if m, fresh, err = s.latest(ctx); err != nil {
+			return nil, nil, err
+		}
+		defer fresh.qualify(&err)
 		found = m.Resolve(m.Target(subject), ref)
 	}
 	if found == nil {
@@ -85,7 +90,11 @@ func (s *Service) Parsed(ctx context.Context, a Authorizer, id int32, subject st
 
 // WithGUID returns the schemas with a GUID that the user may read: at least one.
 func (s *Service) WithGUID(ctx context.Context, a Authorizer, guid schemas.GUID) (list []Registered, err error) {
-	m := s.latest(ctx)
+	m, fresh, err := s.latest(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer fresh.qualify(&err)
 	err = public(schemas.NoSchema())
 	for _, found := range m.WithGUID(guid) {
 		if err = s.requireSchema(a, m, found, ""); err == nil {
@@ -100,7 +109,11 @@ func (s *Service) WithGUID(ctx context.Context, a Authorizer, guid schemas.GUID)
 
 // Uses returns the versions that have an id, and that the user may describe.
 func (s *Service) Uses(ctx context.Context, a Authorizer, id int32, subject string, deleted bool) (list []Registered, err error) {
-	m := s.latest(ctx)
+	m, fresh, err := s.latest(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer fresh.qualify(&err)
 	found := m.Find(m.Target(schemas.Canonical(subject)), id)
 	if found == nil {
 		return nil, public(schemas.NoSchema())
@@ -110,5 +123,5 @@ func (s *Service) Uses(ctx context.Context, a Authorizer, id int32, subject stri
 			list = append(list, s.ofVersion(v))
 		}
 	}
-	return list, nil
+	return list, fresh.unlessEmpty(len(list))
 }

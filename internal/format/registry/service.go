@@ -55,9 +55,15 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
-// Is reports whether the target is serde.ErrUnknownSchema, and the error means that.
+// Is reports whether the target is serde.ErrUnknownSchema or serde.ErrUnconfirmed, and the error means that.
 func (e *Error) Is(target error) bool {
-	return target == serde.ErrUnknownSchema && e.Code == int(schemas.SchemaNotFound)
+	switch target {
+	case serde.ErrUnknownSchema:
+		return e.Code == int(schemas.SchemaNotFound)
+	case serde.ErrUnconfirmed:
+		return e.Code == codeUnavailable
+	}
+	return false
 }
 
 // The error codes that are not decisions of node/schemas.
@@ -66,6 +72,7 @@ const (
 	codeIncompatible = 40901
 	codeStore        = 50001
 	codeTimeout      = 50002
+	codeUnavailable  = 503
 )
 
 func refuse(code schemas.Code, format string, args ...any) *Error {
@@ -97,21 +104,6 @@ func public(err error) error {
 		return refuse(codeTimeout, "Operation timed out: %v", err)
 	}
 	return refuse(codeStore, "Error in the backend data store: %v", err)
-}
-
-type staleKey struct{}
-
-// OnStale returns a context whose reads call notify if their result may lack acknowledged writes.
-func OnStale(ctx context.Context, notify func()) context.Context {
-	return context.WithValue(ctx, staleKey{}, notify)
-}
-
-func (s *Service) latest(ctx context.Context) *schemas.Image {
-	m, err := s.store().Latest(readTimeout)
-	if notify, ok := ctx.Value(staleKey{}).(func()); ok && err != nil {
-		notify()
-	}
-	return m
 }
 
 // change writes the records of a decision, and reports whether there were any.

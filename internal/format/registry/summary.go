@@ -19,8 +19,11 @@ type Summary struct {
 }
 
 // Summaries returns the subjects of all contexts that the user may describe, including soft-deleted ones.
-func (s *Service) Summaries(ctx context.Context, a Authorizer) (list []Summary) {
-	m := s.latest(ctx)
+func (s *Service) Summaries(ctx context.Context, a Authorizer) (list []Summary, _ error) {
+	m, fresh, err := s.latest(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for v := range m.WithPrefix("") {
 		if len(list) == 0 || list[len(list)-1].Subject != v.Subject {
 			if !visible(a, m, v.Subject) {
@@ -36,12 +39,13 @@ func (s *Service) Summaries(ctx context.Context, a Authorizer) (list []Summary) 
 			last.Type, last.Version, last.ID, last.Versions = schema.Type(v.Type), v.Number, v.ID, last.Versions+1
 		}
 	}
-	return list
+	return list, fresh.unlessEmpty(len(list))
 }
 
 // Referrers returns the versions that refer to a version and are not deleted. Those that the user may not describe are only counted.
 func (s *Service) Referrers(ctx context.Context, a Authorizer, subject string, version int32) (list []Registered, hidden int, err error) {
-	m, subject, err := s.describe(ctx, a, subject)
+	m, fresh, subject, err := s.describe(ctx, a, subject)
+	defer fresh.qualify(&err)
 	if err != nil {
 		return nil, 0, err
 	}

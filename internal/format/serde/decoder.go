@@ -27,6 +27,9 @@ var ErrNoSchema = errors.New("no magic byte and schema id")
 // that only looks like the wire format.
 var ErrUnknownSchema = errors.New("the registry has no such schema")
 
+// ErrUnconfirmed matches the error of a lookup if the registry cannot tell whether it has the schema.
+var ErrUnconfirmed = errors.New("the registry cannot be read completely")
+
 // Schema is a parsed schema with its place in the registry.
 type Schema struct {
 	schema.Schema
@@ -46,6 +49,8 @@ type Decoder struct {
 	mu     sync.Mutex
 	found  map[use]result
 	misses int
+	// unconfirmed is the error of the last miss if that was ErrUnconfirmed. A miss without confirmation then proves nothing.
+	unconfirmed error
 }
 
 type use struct {
@@ -63,7 +68,7 @@ type result struct {
 func (d *Decoder) Reset() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.found, d.misses = nil, 0
+	d.found, d.misses, d.unconfirmed = nil, 0, nil
 }
 
 // Find returns the schema that an id or a GUID means in a topic.
@@ -75,11 +80,19 @@ func (d *Decoder) Find(ctx context.Context, topic string, p Part, ref schemas.Re
 		return r.schema, r.err
 	}
 	if d.misses >= maxConfirmedMisses {
-		return d.Lookup(ctx, p.Subject(topic), ref, false)
+		s, err := d.Lookup(ctx, p.Subject(topic), ref, false)
+		if d.unconfirmed != nil && errors.Is(err, ErrUnknownSchema) {
+			return s, d.unconfirmed
+		}
+		return s, err
 	}
 	s, err := d.Lookup(ctx, p.Subject(topic), ref, true)
 	if err != nil {
 		d.misses++
+		d.unconfirmed = nil
+	}
+	if errors.Is(err, ErrUnconfirmed) {
+		d.unconfirmed = err
 	}
 	if d.found == nil || len(d.found) >= maxRemembered {
 		d.found = map[use]result{}

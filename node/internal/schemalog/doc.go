@@ -5,7 +5,7 @@
 //
 // Nothing runs until the first use. From then on one task (feed.go) follows the partition of _schemas: it watches the local replica,
 // or polls the leader if there is none. [Service.Latest] makes it confirm the catalog and the partition with a ReadIndex each,
-// which all waiting callers share.
+// which all waiting callers share. The empty image of a broker that has read nothing comes with schemas.ErrNotLoaded.
 //
 // An image is rebuilt from the start when its position (log.go) no longer fits the log: the topic was recreated, a loss was
 // accepted, the leader epoch of its last record differs, or compaction has removed records that it has not seen, which may have

@@ -27,9 +27,11 @@ type Service struct {
 	groups *groups.Service
 
 	// uses counts attempts to start the feed; the first one does.
-	uses    *host.Counter
-	current *host.Snapshot[state]
-	waiting *host.Queue[*reader]
+	uses *host.Counter
+	// confirmed is 1 once a state has been confirmed. Until then, an empty one only means that nothing was read.
+	confirmed *host.Counter
+	current   *host.Snapshot[state]
+	waiting   *host.Queue[*reader]
 	// feedWaiter belongs to the feed's task.
 	feedWaiter host.Waiter
 	writer     writer
@@ -57,7 +59,7 @@ func New(b *core.Broker, g *groups.Service) *Service {
 
 func (s *Service) start() {
 	tasks := s.broker.Host.Tasks
-	for _, c := range []**host.Counter{&s.uses, &s.writes, &s.conflicts, &s.rebuilds, &s.rejected, &s.refusals} {
+	for _, c := range []**host.Counter{&s.uses, &s.confirmed, &s.writes, &s.conflicts, &s.rebuilds, &s.rejected, &s.refusals} {
 		*c = host.NewCounter(tasks)
 	}
 	s.current = host.NewSnapshot(tasks, &state{image: &schemas.Image{}})

@@ -1,6 +1,7 @@
 package schemalog
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -22,6 +23,9 @@ const (
 	firstTimeout = 500 * time.Millisecond
 	maxTimeout   = 4 * time.Second
 )
+
+// errNoAttemptEnded is the error of a reader whose time ends while the feed is still reading.
+var errNoAttemptEnded = fmt.Errorf("%w", schemas.ErrTimeout)
 
 func attemptTimeout(failures int) time.Duration {
 	return min(firstTimeout<<min(failures, 8), maxTimeout)
@@ -47,10 +51,17 @@ func (s *Service) Local() *schemas.Image {
 	return s.current.Load().image
 }
 
-// Latest returns an image with every write that was acknowledged before the call. On an error the image is that of Local.
+// Latest returns an image with every write that was acknowledged before the call. On an error the image is that of Local,
+// and what it lacks may exist. After schemas.ErrNotLoaded it lacks everything.
 func (s *Service) Latest(timeout time.Duration) (*schemas.Image, error) {
 	at, err := s.latest(s.now().Add(timeout))
-	return at.image, err
+	if err == nil || at.Next > 0 || s.confirmed.Load() > 0 {
+		return at.image, err
+	}
+	if errors.Is(err, errNoAttemptEnded) {
+		return at.image, fmt.Errorf("%w: %w (%w)", schemas.ErrNotLoaded, schemas.ErrLoading, err)
+	}
+	return at.image, fmt.Errorf("%w: %w", schemas.ErrNotLoaded, err)
 }
 
 // HasSubject reports whether the image of Latest has a version of a subject, even a soft-deleted one.
@@ -72,7 +83,7 @@ func (s *Service) latest(deadline host.Instant) (*state, error) {
 	if err := r.failure.Load(); err != nil {
 		return s.current.Load(), *err
 	}
-	return s.current.Load(), schemas.ErrTimeout
+	return s.current.Load(), errNoAttemptEnded
 }
 
 // use starts the feed unless it runs.
@@ -90,6 +101,8 @@ type feed struct {
 	failures int
 	watched  *partition.Log
 	nextPoll host.Instant
+	// hasConfirmed is the task's own copy of Service.confirmed.
+	hasConfirmed bool
 }
 
 func (f *feed) run() {
@@ -177,6 +190,10 @@ func (f *feed) serve() bool {
 		}
 		f.readers = slices.DeleteFunc(f.readers, func(r *reader) bool { return r.deadline <= now })
 		return false
+	}
+	if !f.hasConfirmed {
+		f.hasConfirmed = true
+		f.confirmed.Add(1)
 	}
 	at := f.current.Load()
 	for _, r := range f.readers {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/api/health"
@@ -115,18 +116,25 @@ type columnGuard struct {
 	*Service
 	request *core.Request
 	viewer  schemalog.Viewer
+	// confirm is the registry's Latest, and latest its image once it has succeeded.
+	confirm func(time.Duration) (*schemas.Image, error)
 	latest  *schemas.Image
 	// failure is the first error of the catalog or the registry, after which no other table waits for them.
 	failure error
 }
 
 func (s *Service) guardFor(c *core.Request) *columnGuard {
-	return &columnGuard{Service: s, request: c, viewer: s.registry.ViewerOf(c)}
+	return &columnGuard{Service: s, request: c, viewer: s.registry.ViewerOf(c), confirm: s.registry.Latest}
 }
 
 func (g *columnGuard) latestSchemas() (*schemas.Image, error) {
 	if g.latest == nil && g.failure == nil {
-		g.latest, g.failure = g.registry.Latest(registryTimeout)
+		// The image that comes with an error may lack a schema that the client must not see.
+		if m, err := g.confirm(registryTimeout); err == nil {
+			g.latest = m
+		} else {
+			g.failure = err
+		}
 	}
 	if g.latest == nil {
 		return nil, g.failure

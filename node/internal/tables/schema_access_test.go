@@ -1,11 +1,14 @@
 package tables
 
 import (
+	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"millrace/internal/table/iceberg"
 	"millrace/internal/table/tabledata"
+	"millrace/node/schemas"
 )
 
 // A table of an earlier release has ids without subjects, by the present rules or the legacy ones.
@@ -23,5 +26,16 @@ func TestAdoptedSchemas(t *testing.T) {
 	got, err = adoptedSchemas(m)
 	if want := []adoptedSchema{{1, ""}, {2, ""}, {3, ":.eu:orders-value"}}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("after a rebuild: got %v, %v, want %v", got, err, want)
+	}
+}
+
+// Any client may read all schemas of an empty image, so one that is only not loaded must not count.
+func TestAnUnconfirmedRegistryShowsNoColumns(t *testing.T) {
+	for _, want := range []error{nil, schemas.ErrNotLoaded, schemas.ErrTimeout} {
+		g := &columnGuard{confirm: func(time.Duration) (*schemas.Image, error) { return &schemas.Image{}, want }}
+		_, err := g.latestSchemas()
+		if readsAll := g.readsAll(); !errors.Is(err, want) || readsAll != (want == nil) {
+			t.Errorf("got %v, and access to all schemas: %t; want %v, and that only without an error", err, readsAll, want)
+		}
 	}
 }

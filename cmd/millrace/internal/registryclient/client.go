@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"sync"
 	"time"
 
 	"millrace/cmd/millrace/internal/cli"
@@ -40,6 +41,8 @@ type Client struct {
 	// credentialsHint tells the user how to authenticate.
 	credentialsHint string
 	wantsGUIDs      bool
+	// onStale, if not nil, is called for a response that may lack recent changes. Its error fails the request.
+	onStale func() error
 }
 
 // WithGUIDs returns a client on the same connections that asks for the fields which registries hide from older clients.
@@ -49,6 +52,16 @@ func (c *Client) WithGUIDs() *Client {
 	return &with
 }
 
+// Current returns a client on the same connections that fails where the registry's response may lack recent changes.
+func (c *Client) Current() *Client {
+	current := *c
+	current.onStale = func() error {
+		return &cli.Failure{Exit: cli.ExitFailed, Hint: "try again once its topic " + schemas.Topic + " has a leader",
+			Message: "the registry at " + c.URL + " cannot confirm that it has all schemas"}
+	}
+	return &current
+}
+
 func newClient(s *cli.Session, at *url.URL, config *tls.Config) *Client {
 	bare := *at
 	bare.User = nil
@@ -56,7 +69,11 @@ func newClient(s *cli.Session, at *url.URL, config *tls.Config) *Client {
 	if timeout <= 0 {
 		timeout = defaultTimeout
 	}
-	return &Client{URL: bare.String(), http: http.Client{
+	warn := sync.OnceValue(func() error {
+		s.Note("warning: the registry at %s may lack recent changes, because %s has no leader", &bare, schemas.Topic)
+		return nil
+	})
+	return &Client{URL: bare.String(), onStale: warn, http: http.Client{
 		Timeout:       max(timeout, time.Second),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
@@ -143,10 +160,17 @@ func (c *Client) Do(ctx context.Context, method, path string, body, into any) er
 		return c.unreachable(ctx, err)
 	case a.StatusCode/100 != 2:
 		return c.refusal(a, text)
-	case into != nil && json.Unmarshal(text, into) != nil:
+	case into != nil && !decode(text, into):
 		return &cli.Failure{Exit: cli.ExitFailed, Message: fmt.Sprintf("the server at %s did not respond as a Schema Registry: %.60q", c.URL, text)}
+	case c.onStale != nil && a.Header.Get(adminapi.StaleHeader) != "" && into != nil:
+		return c.onStale()
 	}
 	return nil
+}
+
+// decode reports whether a text is a value of the target's type. JSON's null fits every type, and would be an empty list.
+func decode(text []byte, into any) bool {
+	return string(bytes.TrimSpace(text)) != "null" && json.Unmarshal(text, into) == nil
 }
 
 func (c *Client) unreachable(ctx context.Context, err error) error {
@@ -186,6 +210,8 @@ func (c *Client) refusal(a *http.Response, text []byte) error {
 		f.Hint = "delete the schemas that refer to it first"
 	case said.Code == 50002:
 		f.Exit, f.Hint = cli.ExitTimeout, "try again"
+	case a.StatusCode == http.StatusServiceUnavailable:
+		f.Exit, f.Hint = cli.ExitFailed, "try again"
 	case a.StatusCode >= http.StatusInternalServerError:
 		f.Exit = cli.ExitFailed
 	}

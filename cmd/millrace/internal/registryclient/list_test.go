@@ -75,3 +75,47 @@ func TestAListThatKeepsChangingIsAnError(t *testing.T) {
 		t.Errorf("got %d versions and the error %v, want %v", len(got), err, errListChanged)
 	}
 }
+
+// respondingRegistry gives every request the same response.
+func respondingRegistry(t *testing.T, status int, body string, stale bool) *Client {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if stale {
+			w.Header().Set("Millrace-Stale", "true")
+		}
+		w.WriteHeader(status)
+		w.Write([]byte(body))
+	}))
+	t.Cleanup(server.Close)
+	return &Client{URL: server.URL}
+}
+
+func TestAnEmptyRegistryNeedsEvidence(t *testing.T) {
+	for _, c := range []struct {
+		body         string
+		stale, empty bool
+	}{
+		{"[]", false, true},
+		{"[]", true, false},
+		{"null", false, false},
+		{"", false, false},
+		{`{"status":"maintenance"}`, false, false},
+	} {
+		got, err := respondingRegistry(t, http.StatusOK, c.body, c.stale).Current().AllVersions(t.Context(), true)
+		if len(got) != 0 || (err == nil) != c.empty {
+			t.Errorf("%+v: got %v and %v, want an empty list: %t", c, got, err, c.empty)
+		}
+	}
+}
+
+func TestOnlyTheRegistrySaysThatASchemaIsMissing(t *testing.T) {
+	for body, want := range map[string]bool{
+		`{"error_code":40403,"message":"Schema not found"}`: true,
+		`{"message":"no route"}`:                            false,
+		"default backend - 404":                             false,
+	} {
+		_, err := respondingRegistry(t, http.StatusNotFound, body, false).ByID(t.Context(), 1, "")
+		if got := NotFound(err); got != want {
+			t.Errorf("%s: got NotFound %t for %v, want %t", body, got, err, want)
+		}
+	}
+}

@@ -51,5 +51,6 @@ func (c *Client) Refresh(context.Context) error { return nil }
 // Close implements Resolver. A topicReader is connected only during Refresh.
 func (t *topicReader) Close() {}
 
-// NotFound reports whether err says that a subject, version or schema does not exist.
-func NotFound(err error) bool { return Status(err) == http.StatusNotFound }
+// NotFound reports whether err says that a subject, version or schema does not exist. A 404 without the registry's
+// error code does not: a gateway responds so when it has no route.
+func NotFound(err error) bool { return Status(err) == http.StatusNotFound && Code(err) != 0 }

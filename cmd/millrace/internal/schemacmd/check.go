@@ -90,7 +90,7 @@ func checkCompatibility(ctx context.Context, r *registryclient.Client, subject s
 	if version == 0 {
 		err = r.Do(ctx, http.MethodPost, "/compatibility/subjects/"+registryclient.Segment(subject)+"/versions?verbose=true", file, &said)
 	}
-	if version != 0 || registryclient.NotFound(err) { // not every registry has the first path
+	if version != 0 || registryclient.Status(err) == http.StatusNotFound { // not every registry has the first path
 		err = r.Do(ctx, http.MethodPost, path, file, &said)
 	}
 	if err != nil {
@@ -206,7 +206,7 @@ func checkRegistry(ctx context.Context, s *cli.Session, r *registryclient.Client
 	if err == nil {
 		err = r.Get(ctx, "/millrace/schemas/check", &report.Report)
 	}
-	if registryclient.NotFound(err) {
+	if registryclient.Status(err) == http.StatusNotFound {
 		return &cli.Failure{Exit: cli.ExitRefused, Message: "the registry at " + r.URL + " is not Millrace's, so it cannot check itself"}
 	} else if err != nil {
 		return err

@@ -51,7 +51,7 @@ func importCommand(s *cli.Session) *cobra.Command {
 				if err := s.Confirm(ctx, "registry at "+target.URL); err != nil {
 					return err
 				}
-				return o.run(ctx, s, source.WithGUIDs(), target.WithGUIDs())
+				return o.run(ctx, s, source.Current().WithGUIDs(), target.WithGUIDs())
 			})
 		},
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync/atomic"
 
 	"millrace/internal/client/admin"
 	"millrace/internal/client/browse"
@@ -42,16 +41,14 @@ func exportRecords(q *request, k admin.Client) (*page, error) {
 		return nil, err
 	}
 	defer endSearch()
-	var stale atomic.Bool
 	decoding := registry.OnStale(stream, func() {
-		stale.Store(true)
 		if s.Phrase != nil || s.Filter != nil {
 			end(errStaleSchemas)
 		}
 	})
 	mayExist := func(err error) bool {
 		e, ok := errors.AsType[*registry.Error](err)
-		return ok && (e.Status != http.StatusNotFound || stale.Load())
+		return ok && e.Status != http.StatusNotFound
 	}
 	file := &exportFile{w: q.w, topic: s.Topic}
 	err = search.Export(decoding, mayExist, file.addLines)

@@ -90,7 +90,11 @@ type subjectRow struct {
 
 func listSubjects(q *request) (*page, error) {
 	d := &subjectList{Subjects: []subjectRow{}, Deleted: q.query.Get("deleted") != ""}
-	all := slices.DeleteFunc(q.schemas.Summaries(q.ctx, q.user), func(s registry.Summary) bool { return s.Deleted && !d.Deleted })
+	all, err := q.schemas.Summaries(q.ctx, q.user)
+	if err != nil {
+		return nil, err
+	}
+	all = slices.DeleteFunc(all, func(s registry.Summary) bool { return s.Deleted && !d.Deleted })
 	all, d.List = paginate(q, "subjects", all, func(s registry.Summary) string { return s.Subject }, orders[registry.Summary]{
 		"name":     func(a, b registry.Summary) int { return cmp.Compare(a.Subject, b.Subject) },
 		"versions": func(a, b registry.Summary) int { return cmp.Compare(a.Versions, b.Versions) },

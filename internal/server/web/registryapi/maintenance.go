@@ -54,7 +54,7 @@ func checkImport(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return noContent{}, c.registry.CheckImport(c.ctx, c.user, c.subject(), request)
+	return noContent{}, c.registry.CheckImport(c.user, c.subject(), request)
 }
 
 func checkConfig(c *call) (any, error) {
@@ -62,5 +62,5 @@ func checkConfig(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return noContent{}, c.registry.CheckConfig(c.ctx, c.user, c.subject(), config, unset...)
+	return noContent{}, c.registry.CheckConfig(c.user, c.subject(), config, unset...)
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/format/registry"
 	"millrace/internal/format/schema"
 	"millrace/internal/server/web/endpoint"
@@ -35,7 +36,7 @@ func serve(service *registry.Service, handle handler) endpoint.Handler {
 			writeError(w, plainError(http.StatusNotAcceptable))
 			return
 		}
-		ctx := registry.OnStale(r.Context(), func() { w.Header().Set("Millrace-Stale", "true") })
+		ctx := registry.OnStale(r.Context(), func() { w.Header().Set(adminapi.StaleHeader, "true") })
 		c := &call{ctx: ctx, registry: service, user: u, request: r, query: r.URL.Query()}
 		defer c.lease.Release()
 		if err := c.checkParameters(); err != nil {
@@ -70,10 +71,12 @@ func write(w http.ResponseWriter, value any) {
 func writeError(w http.ResponseWriter, err error) {
 	e, ok := errors.AsType[*registry.Error](err)
 	if errors.Is(err, schema.ErrBusy) {
-		w.Header().Set("Retry-After", "1")
 		e = &registry.Error{Status: http.StatusServiceUnavailable, Code: http.StatusServiceUnavailable, Message: err.Error()}
 	} else if !ok {
 		e = &registry.Error{Status: http.StatusInternalServerError, Code: http.StatusInternalServerError, Message: err.Error()}
+	}
+	if e.Status == http.StatusServiceUnavailable {
+		w.Header().Set("Retry-After", "1")
 	}
 	w.WriteHeader(e.Status)
 	write(w, object{"error_code": e.Code, "message": e.Message})

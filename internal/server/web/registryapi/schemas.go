@@ -97,7 +97,7 @@ func (c *call) resolve(ref schemas.Ref) (registry.Registered, *schemaBody, error
 func getByID(c *call) (any, error) {
 	r, b, err := c.byID()
 	if err == nil && c.flag("fetchMaxId") {
-		b.MaxID = c.registry.HighestID(c.ctx, r.Context())
+		b.MaxID, err = c.registry.HighestID(c.ctx, r.Context())
 	}
 	if err == nil && c.flag("includeSubjects") {
 		b.Subjects, err = c.subjectsOfID()
@@ -174,7 +174,7 @@ func listIDsOfGUID(c *call) (any, error) {
 }
 
 // list applies the parameters subjectPrefix, deleted and deletedOnly. Without a context or a prefix, it covers all contexts.
-func (c *call) list(f registry.Filter) []registry.Registered {
+func (c *call) list(f registry.Filter) ([]registry.Registered, error) {
 	prefix := c.query.Get("subjectPrefix")
 	// Older clients send an empty prefix for none. For the newer ones it is that of the default context.
 	given := prefix != "" || (c.query.Has("subjectPrefix") && c.acceptsNewFields())
@@ -189,8 +189,12 @@ func (c *call) list(f registry.Filter) []registry.Registered {
 
 func listSchemas(c *call) (any, error) {
 	f := registry.Filter{LatestOnly: c.flag("latestOnly"), Aliases: c.flag("aliases"), RuleType: c.query.Get("ruleType")}
-	versions := slices.DeleteFunc(c.list(f), func(r registry.Registered) bool { return c.flag("deletedOnly") && !r.Deleted })
-	versions, err := page(c, versions)
+	versions, err := c.list(f)
+	if err != nil {
+		return nil, err
+	}
+	versions = slices.DeleteFunc(versions, func(r registry.Registered) bool { return c.flag("deletedOnly") && !r.Deleted })
+	versions, err = page(c, versions)
 	if err != nil {
 		return nil, err
 	}
@@ -212,7 +216,11 @@ func listSchemas(c *call) (any, error) {
 }
 
 func listContexts(c *call) (any, error) {
-	return page(c, slices.DeleteFunc(c.registry.Contexts(c.ctx, c.user), func(name string) bool {
+	names, err := c.registry.Contexts(c.ctx, c.user)
+	if err != nil {
+		return nil, err
+	}
+	return page(c, slices.DeleteFunc(names, func(name string) bool {
 		return !strings.HasPrefix(name, c.query.Get("contextPrefix"))
 	}))
 }

@@ -12,7 +12,10 @@ import (
 // listSubjects lists in the order of registration, as Karapace does. Pages, and the list for Confluent's newer
 // clients, are by name, which is the same on all brokers.
 func listSubjects(c *call) (any, error) {
-	versions := c.list(registry.Filter{})
+	versions, err := c.list(registry.Filter{})
+	if err != nil {
+		return nil, err
+	}
 	if !c.query.Has("offset") && !c.query.Has("limit") && !c.acceptsNewFields() {
 		slices.SortStableFunc(versions, func(a, b registry.Registered) int { return cmp.Compare(a.Offset, b.Offset) })
 	}
@@ -50,8 +53,8 @@ func listVersions(c *call) (any, error) {
 // inAnyContext tries the request's subject and then its namesakes, for clients whose URL names no context.
 func (c *call) inAnyContext(find func(subject string) (registry.Registered, error)) (registry.Registered, error) {
 	r, err := find(c.subject())
-	if err == nil {
-		return r, nil
+	if err == nil || hasCode(err, http.StatusServiceUnavailable) { // the subject may exist
+		return r, err
 	}
 	for _, subject := range c.registry.Namesakes(c.subject()) {
 		if other, err := find(subject); err == nil {
