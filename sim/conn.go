@@ -32,11 +32,14 @@ type conn struct {
 	window       int64 // bound of unread
 	breakAt      int64 // the byte at which the connection breaks; -1 for never
 	small        bool
-	passed       int64 // time at which the last chunk has passed the limited network interfaces
 	arrived      int64 // time at which the last chunk arrives
 	again        int   // chunks that were held back and are on their way again
 	sender       waiter
 	sendDeadline int64
+
+	// transits wait for the limited network interfaces: in leaving for this node's, and in entering for the peer's.
+	transits          []*transit
+	leaving, entering flow
 }
 
 func (c *conn) state(op string) error {
@@ -189,8 +192,7 @@ func (c *conn) transmit(chunk []byte) {
 	}
 	c.sent += int64(len(chunk))
 	c.unread += int64(len(chunk))
-	c.passed = c.occupyNetwork(int64(len(chunk)))
-	c.later(func() {
+	c.carry(int64(len(chunk)), func() {
 		if len(chunk) > 0 {
 			c.deliver(chunk)
 		}
@@ -213,9 +215,18 @@ func (c *conn) credit(n int64) {
 
 // later does something at the other end, after everything that was sent before.
 func (c *conn) later(what func()) {
+	if len(c.transits) > 0 {
+		c.transits = append(c.transits, &transit{conn: c, arrive: what})
+		return
+	}
+	c.propagate(what)
+}
+
+// propagate is later for something that waits for no network interface.
+func (c *conn) propagate(what func()) {
 	w := c.world
 	l := c.out
-	at := max(w.now, l.clogged, c.passed) + c.draws.Between(15_000, 250_000) + l.delay()
+	at := max(w.now, l.clogged) + c.draws.Between(15_000, 250_000) + l.delay()
 	if p := w.network.profile.Slow; p > 0 && c.draws.Chance(p) {
 		at += c.draws.Skewed(1_000_000, 50_000_000)
 		w.fired["slow chunk"]++

@@ -50,8 +50,9 @@
 //
 // # Hardware
 //
-// By default, operations have a delay but never wait for each other. [Node.SetHardware] gives each of a node's volumes,
-// and each direction of its network, a queue of limited throughput (volume.go, hardware.go). Direct and durable I/O
+// By default, operations have a delay but never wait for each other. [Node.SetHardware] gives each of a node's volumes
+// a queue of limited throughput (volume.go, hardware.go), and each direction of its network a bandwidth that its
+// connections share equally (shared_link.go). Direct and durable I/O
 // occupy the volume at once, buffered writes at their sync, and buffered reads and sent file ranges if they miss the
 // page cache (page_cache.go). A node without limits runs none of this code.
 //

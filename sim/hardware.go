@@ -60,7 +60,7 @@ func (n *Node) SetHardware(h Hardware) error {
 	return nil
 }
 
-// resource is a volume, or one direction of a network interface. It serves requests in their order of arrival.
+// resource is a volume. It serves requests in their order of arrival.
 type resource struct{ busyUntil int64 }
 
 // reserve queues a request that occupies the resource for ns, and returns the time at which it ends.
@@ -71,19 +71,3 @@ func (r *resource) reserve(now, ns int64) int64 {
 
 // timeFor returns the nanoseconds that an amount takes at a rate per second.
 func timeFor(amount, rate int64) int64 { return amount * int64(time.Second) / rate }
-
-// occupyNetwork queues bytes at the interfaces of both ends, and returns the time at which they have passed both. The
-// two queues are independent, so that a sender's backlog does not keep the receiver idle for other senders.
-func (c *conn) occupyNetwork(bytes int64) (passed int64) {
-	from, to := c.inc.node, c.peer.inc.node
-	if from == to {
-		return 0
-	}
-	if from.hardware != nil {
-		passed = from.egress.reserve(c.world.now, timeFor(bytes, from.hardware.Network))
-	}
-	if to.hardware != nil {
-		passed = max(passed, to.ingress.reserve(c.world.now, timeFor(bytes, to.hardware.Network)))
-	}
-	return passed
-}

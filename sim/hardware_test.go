@@ -173,6 +173,35 @@ func TestHardwareNetwork(t *testing.T) {
 	})
 }
 
+func TestHardwareNetworkIsSharedFairly(t *testing.T) {
+	onHardware(t, Options{}, func(s stopwatch) {
+		toA, a := s.connect()
+		toB, b := s.connect()
+		large, small := host.Part{Bytes: make([]byte, 4*mib)}, host.Part{Bytes: make([]byte, mib/2)}
+		beside := func(from, to host.Conn) func() error {
+			return func() error {
+				s.Clock.Sleep(time.Millisecond)
+				s.takes("a small transfer at half of the bandwidth", 10, transferPart(from, to, small))
+				return nil
+			}
+		}
+		s.takes("sending both", 45, transferPart(toA, a, large), beside(toB, b))
+		s.takes("receiving both", 45, transferPart(a, toA, large), beside(b, toB))
+	})
+}
+
+func TestHardwareNetworkEndsAStreamAfterItsBytes(t *testing.T) {
+	onHardware(t, Options{}, func(s stopwatch) {
+		local, remote := s.connect()
+		_, err := local.Send(host.Part{Bytes: make([]byte, mib)})
+		must(err)
+		must(local.Close())
+		if got, err := io.ReadAll(remote); len(got) != mib || err != nil {
+			t.Errorf("got %d bytes and %v, want %d", len(got), err, mib)
+		}
+	})
+}
+
 func TestHardwareInvalid(t *testing.T) {
 	for _, h := range []Hardware{{Profile: "tape"}, {IOPS: -1}, {Latency: time.Minute}} {
 		if _, err := h.Resolve(); err == nil {

@@ -31,7 +31,7 @@ type Node struct {
 
 	// hardware is nil for a machine without limits.
 	hardware        *Hardware
-	ingress, egress resource
+	ingress, egress sharedLink
 
 	yields  uint64
 	paused  bool

@@ -96,20 +96,19 @@ func TestOverloadCountsFromDueTime(t *testing.T) {
 	}
 }
 
-// TestSlightOverloadWarns searches seeds, because in most of them the jitter of a saturated link hides the growth, or
-// the run fails as overloaded.
-func TestSlightOverloadWarns(t *testing.T) {
+// slightlyOverloadedPlan has a little less bandwidth than the leader needs to replicate and serve the load.
+func slightlyOverloadedPlan() Plan {
 	p := smallPlan()
 	p.Stored, p.Partitions, p.Rate, p.Batch, p.Calm = 0, 1, 200_000, 10_000, 6*time.Second
-	p.Hardware.Network = 680_000 // a little less than the leader needs to replicate and serve the load
-	const seeds = 60
-	for p.Seed = 1; p.Seed <= seeds; p.Seed++ {
-		r, err := Run(p, Calm, Options{})
-		if err == nil && strings.Contains(strings.Join(r.Warnings, "\n"), "does not keep up") {
-			return
-		}
+	p.Hardware.Network = 590_000
+	return p
+}
+
+func TestSlightOverloadWarns(t *testing.T) {
+	got := strings.Join(mustRun(t, slightlyOverloadedPlan(), Calm).Warnings, "\n")
+	if want := "does not keep up"; !strings.Contains(got, want) {
+		t.Errorf("got the warnings %q, want one with %q", got, want)
 	}
-	t.Errorf("got no warning about the growing latency in %d seeds, want one", seeds)
 }
 
 func TestBacklogWarning(t *testing.T) {
@@ -223,4 +222,17 @@ func TestChecks(t *testing.T) {
 func TestCompactionKeepsTheLastRecordOfAKey(t *testing.T) {
 	compacted := &topic{ends: []int64{2}, compacting: true, compacted: true}
 	wantError(t, compacted.check(0, client.Delivery{To: 2}), "offset 1 is missing")
+}
+
+// Real brokers keep their leaders when the load is more than their links carry.
+func TestASaturatedLinkCausesNoFailover(t *testing.T) {
+	p := slightlyOverloadedPlan()
+	p.Calm = 70 * time.Second
+	for p.Seed = 1; p.Seed <= 3; p.Seed++ {
+		var log strings.Builder
+		_, err := Run(p, Calm, Options{Log: &log})
+		if lost := strings.Count(log.String(), "lost shard leadership"); err != nil || lost > 0 {
+			t.Errorf("seed %d: got %d lost leaderships and %v, want neither", p.Seed, lost, err)
+		}
+	}
 }
