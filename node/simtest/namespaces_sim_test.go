@@ -123,7 +123,8 @@ func TestLimitsApplyToEveryRequest(t *testing.T) {
 		before := x.metadata().Index
 		auto := wire.NewMetadataRequest()
 		auto.AllowAutoTopicCreation, auto.Topics = true, []wire.MetadataRequestTopic{{Name: new("t2")}}
-		refused("an automatic creation", x.ask(x.c.Any(), auto).(*wire.MetadataResponse).Topics[0].ErrorCode.Err())
+		code := x.ask(x.c.Any(), auto).(*wire.MetadataResponse).Topics[0].ErrorCode
+		x.wantCode("an automatic creation", code.Err(), wire.ErrUnknownTopicOrPartition) // as in Kafka
 		x.want(x.metadata().Index == before, "got an entry of the metadata for a refused creation, want none")
 
 		both := &wire.CreateTopicsRequest{ValidateOnly: true}

@@ -3,7 +3,7 @@
 //
 //	demo                                 everything, against build/millrace
 //	demo --lines 100000 --clients franz-go,kcat
-//	demo --nodes 3 --phases kills,rolling --clients franz-go,kcat,java,sarama
+//	demo --nodes 3 --phases kills,rolling,rolling-jobs --clients franz-go,kcat,java,sarama
 //	demo --broker kafka                  against Apache Kafka, to check the demo itself
 //
 // The text is the source of the Go distribution. Each line of each .go file is a record keyed by the file's
@@ -23,6 +23,10 @@
 // the rolling phase, targets a node that leads one of the partitions. The load continues while the node is
 // down, and clients of all kinds consume concurrently. An error that a client's own retries do not handle
 // fails the demo.
+//
+// The rolling-jobs phase restarts each node in turn under two exactly-once jobs of librdkafka (job.py, which
+// needs Python with venv). One commits a transaction every second, and one every seven. Neither may hang, get
+// an error, or copy a record twice.
 //
 // The clients are franz-go (in this process), librdkafka (through kcat), Java (the console tools in Kafka's
 // published jars, fetched by Maven) and, on request, sarama (the program in .ci/tools/sarama). A client that

@@ -124,12 +124,21 @@ func (d *demo) victim(ctx context.Context, topic string, k int) (*broker.Broker,
 	if len(d.cluster.Nodes) == 1 {
 		return d.cluster.Nodes[0], nil
 	}
+	led, err := d.awaitLeaders(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	return d.cluster.Nodes[led[k%len(led)]-1], nil
+}
+
+// awaitLeaders returns the node that leads each partition, once all replicas are in sync.
+func (d *demo) awaitLeaders(ctx context.Context, topic string) ([]int, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.ready)
 	defer cancel()
 	for {
 		led, err := leaders(ctx, d.at(), topic)
 		if err == nil {
-			return d.cluster.Nodes[led[k%len(led)]-1], nil
+			return led, nil
 		}
 		select {
 		case <-ctx.Done():

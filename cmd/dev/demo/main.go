@@ -45,7 +45,7 @@ func run(ctx context.Context) error {
 	names := flag.String("clients", "franz-go,kcat,java", "clients to use, of franz-go, kcat, java, sarama")
 	lines := flag.Int("lines", 0, "maximum number of lines to produce (0: all)")
 	kills := flag.Int("kills", 20, "number of kills or restarts per producer")
-	phases := flag.String("phases", "quiet,kills", "phases to run: quiet, kills (-9), rolling (graceful restarts)")
+	phases := flag.String("phases", "quiet,kills", "phases to run: quiet, kills (-9), rolling (graceful restarts), rolling-jobs (the same under transactions)")
 	only := flag.String("producers", "", "clients that produce (default all)")
 	keep := flag.Bool("keep", false, "keep the broker's data in the temporary directory")
 	ready := flag.Duration("ready", 5*time.Minute, "timeout for a broker to start")
@@ -143,9 +143,12 @@ func (d *demo) start(ctx context.Context, b *broker.Broker) error {
 }
 
 func (d *demo) phase(ctx context.Context, phase string) error {
+	if phase == "rolling-jobs" {
+		return d.restartUnderJobs(ctx)
+	}
 	b, strike := blows[phase]
 	if phase != "quiet" && !strike {
-		return fmt.Errorf("unknown phase %q: want quiet, kills or rolling", phase)
+		return fmt.Errorf("unknown phase %q: want quiet, kills, rolling or rolling-jobs", phase)
 	}
 	for i, producer := range d.clients {
 		if len(d.only) > 0 && !slices.Contains(d.only, producer.name()) {

@@ -35,7 +35,7 @@ func (k Client) CheckBudget(ctx context.Context, q adminapi.BudgetRequest) error
 // or a limit that has refused the automatic creation of the topic.
 func (k Client) ExplainProduce(ctx context.Context, topic string, err error) error {
 	switch {
-	case errors.Is(err, kerr.PolicyViolation):
+	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.PolicyViolation): // the latter from 0.8.0
 		return k.checkDefaultCreation(ctx, topic)
 	case errors.Is(err, kgo.ErrRecordTimeout), kerr.IsRetriable(err):
 		return k.CheckBudget(ctx, adminapi.BudgetRequest{Topic: topic})
@@ -43,7 +43,7 @@ func (k Client) ExplainProduce(ctx context.Context, topic string, err error) err
 	return nil
 }
 
-// checkDefaultCreation returns the policy's reason against a new topic with the defaults, which a Metadata response
+// checkDefaultCreation returns the reason of a limit or a colliding name against a new topic with the defaults, which a Metadata response
 // cannot carry.
 func (k Client) checkDefaultCreation(ctx context.Context, topic string) error {
 	q := kmsg.NewPtrCreateTopicsRequest()
@@ -54,11 +54,13 @@ func (k Client) checkDefaultCreation(ctx context.Context, topic string) error {
 		return nil
 	}
 	t := a.Topics[0]
-	if t.ErrorCode != kerr.PolicyViolation.Code || t.ErrorMessage == nil {
+	code := kerr.TypedErrorForCode(t.ErrorCode)
+	refused := code == kerr.PolicyViolation || code == kerr.InvalidTopicException
+	if !refused || t.ErrorMessage == nil {
 		return nil
 	}
 	return &Error{
-		Kind: Rejected, Code: kerr.PolicyViolation.Message, Message: *t.ErrorMessage,
+		Kind: Rejected, Code: code.Message, Message: *t.ErrorMessage,
 		Hint: "it does not exist, and cannot be created with the defaults: see `millrace topic create --help`",
 	}
 }

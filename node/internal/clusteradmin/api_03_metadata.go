@@ -58,17 +58,30 @@ func (s *Service) metadata(c *core.Request, q *wire.MetadataRequest) wire.Messag
 		c.NoteUnavailable()
 	}
 	c.HideUnreachableLeaders(image, a.Topics)
-	for _, e := range c.Endpoints(image) {
-		if e.Fenced && e.NodeID != b.Config.NodeID {
-			continue // as in Kafka: clients would only try in vain
-		}
-		a.Brokers = append(a.Brokers, wire.MetadataResponseBroker{NodeId: e.NodeID, Host: e.Host, Port: e.Port, Rack: core.NullString(e.Rack)})
-	}
-	a.ClusterId, a.ControllerId = core.NullString(image.ClusterID), c.ControllerID(image)
+	a.ClusterId = core.NullString(image.ClusterID)
+	s.addBrokers(c, image, a)
 	if q.IncludeClusterAuthorizedOperations {
 		a.ClusterAuthorizedOperations = c.AuthorizedClusterOperations()
 	}
 	return a
+}
+
+// addBrokers sets the brokers and the controller of a response. As in Kafka, fenced brokers are left out: clients would
+// only try them in vain. The exception is in stopped_brokers.go.
+func (s *Service) addBrokers(c *core.Request, image *catalog.Image, a *wire.MetadataResponse) {
+	self := s.broker.Config.NodeID
+	a.ControllerId = c.ControllerID(image)
+	for _, e := range c.Endpoints(image) {
+		if e.Fenced && e.NodeID != self {
+			if !s.listsStopped(c, image, e.NodeID) {
+				continue
+			}
+			if a.ControllerId == e.NodeID {
+				a.ControllerId = self // every broker forwards changes
+			}
+		}
+		a.Brokers = append(a.Brokers, wire.MetadataResponseBroker{NodeId: e.NodeID, Host: e.Host, Port: e.Port, Rack: core.NullString(e.Rack)})
+	}
 }
 
 // allTopics describes every topic that the client may see.
@@ -155,7 +168,7 @@ func (d *metadataRun) namedTopics(image *catalog.Image, q *wire.MetadataRequest,
 		case !topicname.Valid(name):
 			code = wire.ErrInvalidTopicException
 		case create && name == core.OffsetsTopic:
-			code = d.service.groups.EnsureOffsetsTopic(c)
+			code = notCreatedCode(d.service.groups.EnsureOffsetsTopic(c))
 			t, ok = b.Store.Catalog().Topic(name)
 		case catalog.IsInternal(name), !mayAutoCreate(name): // created by its own coordinator, or by apply
 		case create && d.service.CheckNewTopic(c, image, name, nil).Error == wire.ErrNone:
@@ -181,16 +194,26 @@ func (d *metadataRun) autoCreate(image *catalog.Image, list []wire.MetadataRespo
 		names[i] = *list[at].Name
 	}
 	for i, result := range b.Topics.AutoCreate(c, image, names, c.Now().Add(5*time.Second)) {
-		list[positions[i]].ErrorCode = result.Error
-		if result.Error == wire.ErrPolicyViolation { // the response has no place for the reason
-			d.service.warnings.Warn("a topic cannot be created automatically",
-				"client", c.ClientID, "error", result.Message)
-		}
 		if result.Error == wire.ErrNone {
 			b.Quotas.AdmitMutation(c, len(result.Topic.Partitions), math.MaxInt16) // clients do not know the error here
 			list[positions[i]] = d.topic(result.Topic)
+			continue
+		}
+		list[positions[i]].ErrorCode = notCreatedCode(result.Error)
+		if result.Message != "" { // the response has no place for the reason
+			d.service.warnings.Warn("a topic cannot be created automatically",
+				"client", c.ClientID, "error", result.Message)
 		}
 	}
+}
+
+// notCreatedCode returns the error of a topic whose automatic creation has failed. Kafka responds before its controller
+// decides, so clients know no other. After one that it does not know, KafkaJS fails its sends to all topics.
+func notCreatedCode(cause wire.ErrorCode) wire.ErrorCode {
+	if cause == wire.ErrTopicAuthorizationFailed {
+		return cause
+	}
+	return wire.ErrUnknownTopicOrPartition
 }
 
 // missing reports whether the request names a topic that the image lacks.

@@ -29,6 +29,9 @@ type Service struct {
 	registry     *host.Snapshot[adminapi.RegistryAddress]
 	applyFailure *host.Snapshot[string]
 	warnings     *loglimit.Log
+	// listed is published by the store's reconciler, to which lastListed belongs.
+	listed     *host.Snapshot[listedUntil]
+	lastListed listedUntil
 }
 
 // New returns the feature for a broker. Metadata creates the offsets topic through g; r checks drains and reports the balance.
@@ -37,7 +40,7 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service) *Service {
 	g.SetTopicCreator(s.createStreamsTopic)
 	describe, alter := core.Needs(access.Cluster, access.Describe), core.Needs(access.Cluster, access.Alter)
 	s.Feature = core.Feature{
-		Name: "admin", Init: s.init,
+		Name: "admin", Init: s.init, Reconciled: s.noteStoppedBrokers,
 		AdminCalls: []core.AdminCall{
 			demoteCall(), core.Admin(adminapi.CallPartitionVerdicts, core.OnCluster(access.Describe), partitionVerdicts),
 			core.AdminPerResource(adminapi.CallConfirmMetadata, core.NoRequirements, confirmMetadata),
@@ -73,6 +76,7 @@ func New(b *core.Broker, g *groups.Service, r *reassignment.Service) *Service {
 func (s *Service) init() error {
 	s.registry = host.NewSnapshot[adminapi.RegistryAddress](s.broker.Host.Tasks, nil)
 	s.applyFailure = host.NewSnapshot(s.broker.Host.Tasks, new(string))
+	s.listed = host.NewSnapshot(s.broker.Host.Tasks, &listedUntil{})
 	s.warnings = loglimit.New(s.broker.Host)
 	return nil
 }

@@ -1,6 +1,8 @@
 package core
 
 import (
+	"strings"
+
 	"millrace/net/server"
 	"millrace/net/wire"
 	"millrace/node/access"
@@ -27,6 +29,11 @@ type Client struct {
 
 	// states holds one value for each ClientState.
 	states []any
+}
+
+// IsLibrdkafka reports whether the client has named itself as librdkafka or as one of its bindings.
+func (k *Client) IsLibrdkafka() bool {
+	return strings.Contains(k.SoftwareName, "rdkafka") || strings.HasPrefix(k.SoftwareName, "confluent-kafka-")
 }
 
 // newClient attaches an anonymous client to a connection.

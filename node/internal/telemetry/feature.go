@@ -1,8 +1,6 @@
 package telemetry
 
 import (
-	"strings"
-
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/partition/batch"
@@ -49,8 +47,7 @@ func (s *Service) init() error {
 // advertised hides the APIs from librdkafka while there is no subscription: it prints a line on standard error when it gets an
 // instance id. Other clients get one silently, and so find a later subscription without reconnecting.
 func (s *Service) advertised(k *core.Client) bool {
-	librdkafka := strings.Contains(k.SoftwareName, "rdkafka") || strings.HasPrefix(k.SoftwareName, "confluent-kafka-")
-	return !librdkafka || len(s.current().list) > 0
+	return !k.IsLibrdkafka() || len(s.current().list) > 0
 }
 
 // locked runs f with exclusive access to the table. f must not block.

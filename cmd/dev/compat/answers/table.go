@@ -74,7 +74,7 @@ var producersAndConsumers = []Errors{
 	},
 	{
 		API: wire.KeyMetadata, At: []int{1}, Protocol: "classic", Sources: []string{"internal/clusteradmin/api_03_metadata.go"},
-		Codes: []wire.ErrorCode{wire.ErrInvalidRequest, wire.ErrInvalidTopicException, wire.ErrUnknownTopicId, wire.ErrUnknownTopicOrPartition, wire.ErrTopicAuthorizationFailed, wire.ErrPolicyViolation},
+		Codes: []wire.ErrorCode{wire.ErrInvalidRequest, wire.ErrInvalidTopicException, wire.ErrUnknownTopicId, wire.ErrUnknownTopicOrPartition, wire.ErrTopicAuthorizationFailed},
 	},
 	{
 		API: wire.KeyMetadata, At: []int{2}, Protocol: "classic", Sources: []string{"internal/core/cluster.go", "internal/core/endpoints.go"},

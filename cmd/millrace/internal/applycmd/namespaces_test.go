@@ -87,6 +87,18 @@ func TestInvalidNamespacesAreRefusedByEveryFrontEnd(t *testing.T) {
 	c.run("namespace usage --unused 0").want(cli.ExitUsage, "positive duration")
 }
 
+// A Metadata response has no place for the reason of a refused automatic creation.
+func TestProduceNamesWhatRefusesItsTopic(t *testing.T) {
+	t.Parallel()
+	c, _ := guarded(t)
+	c.run("namespace set shop. --owner shop --max-retention 1d").want(ok)
+	c.run("topic create a.b").want(ok)
+	file := c.write("line", "x\n")
+	c.runIn(t.Context(), "produce", "shop.orders", "--file", file).
+		want(cli.ExitRefused, "retention", "cannot be created with the defaults")
+	c.runIn(t.Context(), "produce", "a_b", "--file", file).want(cli.ExitRefused, "a.b")
+}
+
 func TestNamespaceCommands(t *testing.T) {
 	t.Parallel()
 	c, sasl := guarded(t)
