@@ -56,17 +56,10 @@ func runMoveAndLoss(seed uint64, seen bool) error {
 // loseMove moves a partition, and recovers the catalog from broker 1, which has missed the move. With seen, broker 1
 // has the start of the move.
 func loseMove(c *storetest.Cluster, h host.Host, from, to []int32, seen bool) error {
-	if err := c.Up(h, 0, 1, 2); err != nil {
+	t, err := createWithRecord(c, h, from...)
+	if err != nil {
 		return err
 	}
-	r, err := c.Change(h, 0, catalog.CreateTopic{ID: catalog.ID{7}, Name: "t", Assignments: [][]int32{from}})
-	if err != nil || r.Error != wire.ErrNone {
-		return fmt.Errorf("create: got %v, %w; want success", r, err)
-	}
-	if err := c.Produce(h, c.Sets[0], r.Topic, 0, "before"); err != nil {
-		return err
-	}
-	h.Clock.Sleep(time.Second)
 	if seen {
 		one := c.Sets[0]
 		h.Tasks.Go("crash", func() {
@@ -78,29 +71,23 @@ func loseMove(c *storetest.Cluster, h host.Host, from, to []int32, seen bool) er
 	} else {
 		c.Crash(0, sim.Power)
 	}
-	if err := moveWithout(c, h, r.Topic, to); err != nil {
+	if err := moveWithout(c, h, t, to); err != nil {
 		return err
 	}
-	for i := 1; i < 3; i++ {
-		c.Crash(i, sim.Power)
-	}
-	if _, err := c.RecoverCatalog(h, 0, true); err != nil {
-		return err
-	}
-	if err := c.Up(h, 0); err != nil {
+	if err := recoverFromFirst(c, h); err != nil {
 		return fmt.Errorf("alone: %w", err)
 	}
 	if err := c.UpWithin(h, storetest.FollowLimit, 2); err != nil {
 		return fmt.Errorf("node 3: %w", err)
 	}
 	h.Clock.Sleep(15 * time.Second)
-	_, end := c.Sets[2].Moves.InspectRecovered(catalog.PartitionID{Topic: r.Topic.ID})
-	adopted := storetest.Newest(c.Sets[2], r.Topic).Partitions[0].Moved > catalog.Recovered
+	_, end := c.Sets[2].Moves.InspectRecovered(catalog.PartitionID{Topic: t.ID})
+	adopted := storetest.Newest(c.Sets[2], t).Partitions[0].Moved > catalog.Recovered
 	reported := adopted || (end != nil && *end == 2)
-	if err := checkLostIsReported(c, r.Topic); err != nil {
+	if err := checkLostIsReported(c, t); err != nil {
 		return err
 	}
-	if err := neverEmpty(c, r.Topic, 2); err != nil {
+	if err := neverEmpty(c, t, 2); err != nil {
 		return fmt.Errorf("without node 2: %w", err)
 	}
 	if err := c.Up(h, 1); err != nil {
@@ -108,22 +95,14 @@ func loseMove(c *storetest.Cluster, h host.Host, from, to []int32, seen bool) er
 	}
 	for range 60 {
 		h.Clock.Sleep(time.Second)
-		if err := neverEmpty(c, r.Topic, 2); err != nil {
+		if err := neverEmpty(c, t, 2); err != nil {
 			return err
 		}
 	}
 	if !reported && !seen && len(to) > 1 {
 		return errors.New("node 3: got neither an adopted partition nor a stray with end offset 2, want one of them")
 	}
-	if err := c.Produce(h, c.Sets[0], r.Topic, 0, "after"); err != nil {
-		return err
-	}
-	node, _, _, _ := c.Sets[0].PartitionLeader(storetest.Newest(c.Sets[0], r.Topic), 0)
-	if got, err := storetest.Values(c.Sets[node-1], r.Topic, 0); err != nil ||
-		!slices.Equal(got, []string{"before", "moved", "after"}) {
-		return fmt.Errorf("got values %v, %w; want before, moved, after", got, err)
-	}
-	return nil
+	return expectAllValues(c, h, t)
 }
 
 // TestCatalogRecoveryDuringMove crashes broker 1 at a random point of a move, and the others later. It recovers the
@@ -213,16 +192,14 @@ func runBriefReturn(seed uint64) error {
 	return runLostMoment(seed, lostMoment{twoReplicas: seed%4 < 2, keepsSealedCopy: seed%4 == 2, relapses: true})
 }
 
-// crashAfterSnapshot boots node i, and cuts its power a moment after it has installed a snapshot.
-func crashAfterSnapshot(c *storetest.Cluster, h host.Host, i int, delay time.Duration) {
+// bootUntilSnapshot boots node i, and returns once it has installed a snapshot.
+func bootUntilSnapshot(c *storetest.Cluster, h host.Host, i int) {
 	const installed = "installed a snapshot from the leader; fetching missing records"
 	before := c.Nodes[i].Said(installed)
 	c.Boot(i, nil)
 	for c.Nodes[i].Said(installed) == before {
 		h.Clock.Sleep(200 * time.Microsecond)
 	}
-	h.Clock.Sleep(delay)
-	c.Crash(i, sim.Power)
 }
 
 // intervene does what an operator might do about a partition without a leader.
@@ -352,7 +329,10 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 				h.Clock.Sleep(2 * reassign.StrayTimeout)
 			}
 			if variant.restarts && n > 0 {
-				crashAfterSnapshot(c, h, i, within(2*time.Millisecond))
+				delay := within(2 * time.Millisecond)
+				bootUntilSnapshot(c, h, i)
+				h.Clock.Sleep(delay)
+				c.Crash(i, sim.Power)
 			}
 			if err := c.UpWithin(h, storetest.FollowLimit, i); err != nil {
 				return fmt.Errorf("node %d comes back: %w", i+1, err)

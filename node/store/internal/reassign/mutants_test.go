@@ -15,11 +15,11 @@ func TestMutantsAreFound(t *testing.T) {
 	mutanttest.Search(t, "move-overwrites-newer-config", 1, changeConfigWhileMoverSettles)
 	mutanttest.Search(t, "move-listed-is-born", 400, runLostMove)
 	mutanttest.Search(t, "recovered-born-again", 400, runLostMove)
-	mutanttest.Search(t, "recovered-stray-abandoned", 400, runLostMove)
+	mutanttest.Search(t, "recovered-stray-abandoned", 20, runStrayWithoutController)
 	mutanttest.Search(t, "recovered-decision-forgotten", 400, runLostDecision)
 	mutanttest.Search(t, "recovered-move-hides-stray", 400, runRepeatedLostMove)
 	mutanttest.Search(t, "recovered-move-never-ends", 400, runRepeatedLostMove)
-	mutanttest.Search(t, "recovered-fenced-copy-used", 400, runBriefReturn)
+	mutanttest.Search(t, "recovered-fenced-copy-used", 20, runFencedSealedCopy)
 	mutanttest.Search(t, "recovered-source-reopens", 400, func(seed uint64) error {
 		return runIntervention(seedLostDecision + seed)
 	})
