@@ -20,7 +20,7 @@ import (
 )
 
 // interopVersions are those that the three programs pin.
-const interopVersions = "Python 2.16.2, Go 2.16.1, JavaScript 1.10.1"
+const interopVersions = "Python 2.17.0, Go 2.16.1, JavaScript 1.10.1"
 
 // interopJob is one record for a program with Confluent's serializers, which reads a list of jobs and prints it completed.
 // Without Data it serializes Value, and otherwise it deserializes.
