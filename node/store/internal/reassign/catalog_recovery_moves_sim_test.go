@@ -61,13 +61,7 @@ func loseMove(c *storetest.Cluster, h host.Host, from, to []int32, seen bool) er
 		return err
 	}
 	if seen {
-		one := c.Sets[0]
-		h.Tasks.Go("crash", func() {
-			for one.Catalog().Moves.Len() == 0 {
-				h.Clock.Sleep(time.Millisecond)
-			}
-			c.Crash(0, sim.Kill)
-		})
+		crashAtFirstMove(c, h)
 	} else {
 		c.Crash(0, sim.Power)
 	}
@@ -131,7 +125,7 @@ func TestReassignmentAfterCatalogRecovery(t *testing.T) {
 	}
 }
 
-// Seeds of runIntervention with rare cases. The search for a planted bug starts at the second.
+// Seeds of runIntervention with rare cases.
 const (
 	seedMoveIntoStray = 386
 	seedLostDecision  = 610
@@ -382,9 +376,7 @@ func runLostMoment(seed uint64, variant lostMoment) error {
 // moveWithout moves the partition while node 1 is down, waits until the source shard has deleted it, and writes to it.
 func moveWithout(c *storetest.Cluster, h host.Host, t *catalog.Topic, to []int32) error {
 	id := catalog.PartitionID{Topic: t.ID}
-	move := catalog.MovePartitions{
-		Token: catalog.ID{1}, Reason: "a test", Moves: []catalog.Reassignment{{ID: id, Replicas: to}},
-	}
+	move := moveTo(t, to...)
 	for { // retry, since the crashed node may have been the controller
 		r, err := c.Change(h, 1, move)
 		if err != nil {

@@ -20,11 +20,9 @@ func TestMutantsAreFound(t *testing.T) {
 	mutanttest.Search(t, "recovered-move-hides-stray", 400, runRepeatedLostMove)
 	mutanttest.Search(t, "recovered-move-never-ends", 400, runRepeatedLostMove)
 	mutanttest.Search(t, "recovered-fenced-copy-used", 20, runFencedSealedCopy)
-	mutanttest.Search(t, "recovered-source-reopens", 400, func(seed uint64) error {
-		return runIntervention(seedLostDecision + seed)
-	})
-	mutanttest.Search(t, "recovered-stray-fenced", 400, runSharedDestination)
-	mutanttest.Search(t, "recovered-half-trusted", 400, runLostFence)
-	mutanttest.Search(t, "recovered-empty-replica-votes", 400, runLostFence)
-	mutanttest.Search(t, "recovered-loss-unreported", 400, runLostMove)
+	mutanttest.Search(t, "recovered-source-reopens", 20, runCancelledLostDecision)
+	mutanttest.Search(t, "recovered-stray-fenced", 20, runLostEvacuation)
+	mutanttest.Search(t, "recovered-half-trusted", 20, runLostEvacuationAndMove)
+	mutanttest.Search(t, "recovered-empty-replica-votes", 20, runLostEvacuationAndMove)
+	mutanttest.Search(t, "recovered-loss-unreported", 20, runCancelledLostDecision)
 }
