@@ -98,14 +98,18 @@ func (d *partDecoder) limitCache() {
 	}
 }
 
-var errPrivate = errors.New("cannot decode the record; the cause is omitted, since the schema is not the topic's")
+var (
+	errPrivate = errors.New("cannot decode the record; the cause is omitted, since the schema is not the topic's")
+	errStray   = errors.New("the schema is not the topic's, and gets no columns since readers may lack the permission " +
+		"for it; register it under a subject of the topic, or set the topic's subject name strategy")
+)
 
 // decode leaves in the arena what the columns lack of the payload. An error quotes a private schema only once the table
 // has adopted it, because only then do the table's readers need the permission to read it.
 func (d *partDecoder) decode(row Row, s *cachedSchema, payload []byte) decoded {
 	result := d.decodePayload(row, s, payload)
 	adopted := s.last != nil && s.last.err == nil && !s.last.outdated
-	if result.err != nil && s.Private && !adopted {
+	if result.err != nil && result.err != errStray && s.Private && !adopted {
 		result.err = errPrivate
 	}
 	return result
@@ -135,6 +139,10 @@ func (d *partDecoder) decodePayload(row Row, s *cachedSchema, payload []byte) de
 	}
 	if d.arena.rejected != nil && d.layout.legacy() {
 		return decoded{err: d.arena.rejected}
+	}
+	// Each reader of a table needs the permission for all its schemas, so one stray record would lock them out.
+	if b.outdated && s.Guessed && s.Private {
+		return decoded{err: errStray}
 	}
 	// Bytes that merely begin like a schema id must not add columns, so this follows decoding.
 	if b.outdated {

@@ -31,6 +31,7 @@
 //	with a field that its column cannot hold          the others     set          set
 //	of a raw table, or of a topic without schemas     null           set          null
 //	not decodable, or beyond a limit                  null           set          set
+//	of a guessed, private schema without columns      null           set          set
 //
 // A registry that is unavailable yields no row. A row always has the key's bytes.
 package tabledata

@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -33,20 +34,37 @@ func registerRecord(k webtest.Client, subject, name, field string) {
 	k.Do("POST", "/subjects/"+subject+"/versions", string(body), "Content-Type", "application/json").Want(200)
 }
 
+// produceRow writes a record of a schema to the topic mine, and waits until its table has so many rows.
+func produceRow(t *testing.T, c *webtest.Cluster, id int32, rows string) {
+	t.Helper()
+	record := &kgo.Record{Topic: "mine", Value: schema.Frame(id, []byte{2})}
+	if err := c.Kafka().ProduceSync(t.Context(), record).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	webtest.Eventually(t, "a row", func() bool {
+		return strings.Contains(c.Admin().Get(tables+"/mine").Body, `"total-records":"`+rows+`"`)
+	})
+}
+
+func TestStrayRecordLocksNoReaderOutOfATable(t *testing.T) {
+	c, bob, registrar := startWithSecretSchema(t)
+	registerRecord(registrar, "mine-value", "Own", "own_field")
+	registerRecord(registrar, "payroll-value", "Pay", "salary")
+	registerRecord(registrar, "twin-value", "Twin", "own_field")
+	c.Topic("mine", 1, "table.enable", "true", "table.commit.interval.ms", "100")
+	for i, id := range []int32{3, 2, 1, 4, 2} {
+		produceRow(t, c, id, fmt.Sprint(i+1))
+	}
+	lacks(t, bob.Get(tables+"/mine").Want(200, "own_field"), "severance", "salary")
+	lacks(t, bob.Get("/ui/tables/mine").Want(200, "own_field"), "severance", "salary")
+}
+
 func TestTableHidesColumnsOfUnreadableSchemas(t *testing.T) {
 	c, bob, registrar := startWithSecretSchema(t)
 	registerRecord(registrar, "mine-value", "Own", "own_field")
-	c.Topic("mine", 1, "table.enable", "true", "table.commit.interval.ms", "100")
-	produce := func(id int32, rows string) {
-		t.Helper()
-		record := &kgo.Record{Topic: "mine", Value: schema.Frame(id, []byte{2})}
-		if err := c.Kafka().ProduceSync(t.Context(), record).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
-		webtest.Eventually(t, "a row", func() bool {
-			return strings.Contains(registrar.Get(tables+"/mine").Body, `"total-records":"`+rows+`"`)
-		})
-	}
+	c.Topic("mine", 1, "table.enable", "true", "table.commit.interval.ms", "100",
+		"confluent.value.subject.name.strategy", "RecordNameStrategy")
+	produce := func(id int32, rows string) { produceRow(t, c, id, rows) }
 	wantHidden := func() {
 		t.Helper()
 		lacks(t, bob.Get(tables+"/mine").Want(403, "a schema that you may not read"), "severance", "Hidden")
