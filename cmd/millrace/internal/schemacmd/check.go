@@ -31,7 +31,8 @@ func checkCommand(s *cli.Session) *cobra.Command {
 		Short:      "Check that a schema is compatible, or check the registry itself",
 		Long: "With SUBJECT and FILE, check whether the subject would accept the schema, without registering it. The exit code is 6 if not.\n\n" +
 			"Without arguments, check what the registry has stored, and list the subjects of no topic, whose readers need " +
-			"an ACL on the subject. The exit code is 1 if there are problems. --repair writes missing " +
+			"an ACL on the subject. So do the readers of records that were passed on from another topic, such as " +
+			"dead letters, which the registry cannot list. The exit code is 1 if there are problems. --repair writes missing " +
 			"tombstones, restores overwritten schemas, and makes the registry writable after an accepted loss of records.",
 		Example:     "  millrace schema check orders-value order.avsc\n  millrace schema check\n  millrace schema check --repair",
 		Args:        subjectArgs(0, 2),
@@ -181,6 +182,10 @@ type repaired struct {
 	Restored int `json:"restored,omitempty"`
 }
 
+// passedOnNote names the readers whose need of an ACL the registry cannot see, since only the records show it.
+const passedOnNote = "records that are passed on from another topic, as in retry and dead letter topics, keep its " +
+	"schemas; with ACLs, their readers need `millrace acl allow USER describe subject:TOPIC-value`\n"
+
 // printWithoutTopic lists the subjects that need an ACL of their own. They are no problem of the registry.
 func printWithoutTopic(text *strings.Builder, subjects []registry.UngrantedSubject) {
 	if len(subjects) > 0 {
@@ -227,6 +232,9 @@ func checkRegistry(ctx context.Context, s *cli.Session, r *registryclient.Client
 		cli.Printf(&text, "%s: %s\n", p.Kind, p.Message)
 	}
 	printWithoutTopic(&text, report.WithoutTopic)
+	if report.Schemas > 0 {
+		text.WriteString(passedOnNote)
+	}
 	fmt.Fprintf(&text, "checked %s: %s\n", human.Count(report.Schemas, "schema"), human.Count(len(report.Problems), "problem"))
 	err = s.Print(report, func() error {
 		_, err := fmt.Fprint(s.Out, text.String())

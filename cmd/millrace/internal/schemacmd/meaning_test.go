@@ -32,7 +32,7 @@ func TestReferencesThatGiveOneNameTwoTexts(t *testing.T) {
 	sh.run(direct, "schema register o - -r Line=line -r Money=money:2", cli.ExitRefused, "two texts")
 	sh.run(direct, "schema register o - -r Line=line -r Money2=money:2", cli.ExitRefused, "Money")
 	sh.run(direct, "schema register o - -r Line=line -r Money=same", 0, "registered version 1")
-	sh.run("", "schema check", 0, "0 problems")
+	sh.run("", "schema check", 0, "0 problems", "passed on from another topic")
 
 	// An imported schema takes the text that is reached first: cents, then tax.
 	sh.importSchema("imported-value", 100, "AVRO", direct, `{"name":"Line","subject":"line","version":1}`,
