@@ -126,6 +126,9 @@ func (k Client) ensureQueueTopic(
 ) (count int32, _ error) {
 	if _, err := k.topicMetadata(ctx, name); errors.Is(err, kerr.UnknownTopicOrPartition) {
 		created, err := k.CreateTopics(ctx, []string{name}, partitions, -1, configs, true)
+		if errors.Is(err, kerr.PolicyViolation) {
+			created, err = k.createWithinNamespace(ctx, r, name, partitions, configs, err)
+		}
 		if err != nil {
 			return 0, err
 		}
