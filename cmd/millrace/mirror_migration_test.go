@@ -157,6 +157,7 @@ func TestRollingMirrorRemembersWhatNoCommitShows(t *testing.T) {
 	if cutover.code != cli.ExitInconclusive || !regexp.MustCompile(want).MatchString(cutover.out) {
 		t.Errorf("got %+v, want exit code %d and %s", cutover, cli.ExitInconclusive, want)
 	}
+	to.ask("mirror failover m --planned").wantError(t, cli.ExitInconclusive, "a group is unsettled")
 	to.must(t, "produce orders third")
 }
 

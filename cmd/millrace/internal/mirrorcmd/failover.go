@@ -44,10 +44,10 @@ func failoverCommand(s *cli.Session) *cobra.Command {
 		}
 		err = s.Print(f, func() error { return printFailover(s, f, q.Planned) })
 		lacking := slices.ContainsFunc(f.Topics, func(t adminapi.MirrorTopic) bool { return t.Lag > 0 })
-		if q.Planned && lacking && !f.Repeated {
+		if q.Planned && lacking {
 			return cli.CheckFailed(false, "a producer has written to the source during the failover", "stop it, and run `millrace mirror fetch-late`")
 		}
-		if err == nil && q.Planned && slices.ContainsFunc(f.Offsets, isUnsettled) && !f.Repeated {
+		if err == nil && q.Planned && slices.ContainsFunc(f.Offsets, isUnsettled) {
 			return &cli.Failure{
 				Exit: cli.ExitInconclusive, Message: "the failover has taken place, but a group is unsettled",
 				Hint: "set the offsets that the report names before you start that group here",
