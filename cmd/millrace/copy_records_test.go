@@ -111,7 +111,12 @@ func TestCopyHasOnlyCommittedRecords(t *testing.T) {
 			}
 		})
 	}
-	c.Admin().Get(export).Want(422, "open transaction")
+	c.Admin().Get("/ui/topics/t/records").Want(200, "Export ends at the last stable offset (0:3)")
+	partial := c.Admin().Get(export).Want(200, "paid")
+	if got := partial.Header.Get("Open-Transactions"); got != "0:3" || strings.Count(partial.Body, "\n") != 1 {
+		t.Errorf("got the export %s that ends at %q, want one record and 0:3", partial.Body, got)
+	}
+	b.produceJSON(t, "copy", partial.Body)
 	readers.Wait()
 	readers.Go(func() {
 		r := b.ask("consume t --json --timeout 5m" + wholeTopic)

@@ -28,12 +28,12 @@ const exportPatience = time.Minute
 //
 // Unlike Run, it skips nothing: it returns nil only if every offset of the search was read, and every record judged. It
 // leaves out aborted records, since a copy would commit them. The query must not be Committed, which would hide the
-// offsets after an open transaction.
+// offsets after an open transaction. A partition in which one stays open is read only up to it, which HeldBack reports.
 func (s *Search) Export(ctx context.Context, mayExist func(error) bool, write func(lines []byte) error) error {
 	if len(s.unlisted) > 0 {
 		return s.unreadable(s.unlisted[0])
 	}
-	if err := s.requireStable(ctx); err != nil {
+	if err := s.endAtTransactions(ctx); err != nil {
 		return err
 	}
 	s.source.committed = true
@@ -98,20 +98,43 @@ func IsExported(line []byte) bool {
 	return decoder.Decode(new(serde.JSONRecord)) == nil
 }
 
-// requireStable fails if a transaction stays open before the end of a scan.
-func (s *Search) requireStable(ctx context.Context) error {
+// endAtTransactions gives open transactions time to finish, and ends each scan at one that stays open.
+func (s *Search) endAtTransactions(ctx context.Context) (err error) {
 	ends := map[int32]int64{}
 	for _, c := range s.scans {
 		if c.low < c.high {
 			ends[c.partition] = c.high
 		}
 	}
-	open, err := AwaitTransactions(ctx, s.source.client, s.Topic, ends, time.Now().Add(TransactionWait))
-	if len(open) == 0 {
-		return err
+	s.heldBack, err = AwaitTransactions(ctx, s.source.client, s.Topic, ends, time.Now().Add(TransactionWait))
+	for _, c := range s.scans {
+		if stable, open := s.heldBack[c.partition]; open {
+			c.high = max(stable, c.low)
+		}
 	}
-	first := slices.Min(slices.Collect(maps.Keys(open)))
-	return OpenTransaction(s.Topic, first, open[first])
+	return err
+}
+
+// HeldBack returns the last stable offsets at which open transactions end an export. It is valid from the export's
+// first write on.
+func (s *Search) HeldBack() map[int32]int64 { return s.heldBack }
+
+// OpenTransactions returns the last stable offset of each of the search's partitions that has an open transaction now.
+func (s *Search) OpenTransactions(ctx context.Context) (map[int32]int64, error) {
+	var partitions []int32
+	for _, c := range s.scans {
+		partitions = append(partitions, c.partition)
+	}
+	reader := s.source
+	reader.committed = false
+	ends, err := reader.offsets(ctx, partitions, logEnd)
+	if err != nil {
+		return nil, err
+	}
+	reader.committed = true
+	stable, err := reader.offsets(ctx, partitions, logEnd)
+	maps.DeleteFunc(stable, func(partition int32, offset int64) bool { return offset >= ends[partition] })
+	return stable, err
 }
 
 // unfinished returns the scans whose windows have not been read to their ends.

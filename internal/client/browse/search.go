@@ -132,6 +132,8 @@ type Search struct {
 	// unlisted are the partitions whose offsets are unknown.
 	unlisted []int32
 	replaced bool
+	// heldBack is the result of HeldBack.
+	heldBack map[int32]int64
 
 	totals  Cursor
 	reasons Reasons

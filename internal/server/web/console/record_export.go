@@ -5,8 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
+	"time"
 
 	"millrace/internal/client/admin"
 	"millrace/internal/client/browse"
@@ -50,7 +53,7 @@ func exportRecords(q *request, k admin.Client) (*page, error) {
 		e, ok := errors.AsType[*registry.Error](err)
 		return ok && e.Status != http.StatusNotFound
 	}
-	file := &exportFile{w: q.w, topic: s.Topic}
+	file := &exportFile{w: q.w, topic: s.Topic, heldBack: search.HeldBack}
 	err = search.Export(decoding, mayExist, file.addLines)
 	if err != nil && stream.Err() != nil {
 		err = context.Cause(stream)
@@ -68,6 +71,8 @@ const exportChunkBytes = 32 << 10
 type exportFile struct {
 	w     http.ResponseWriter
 	topic string
+	// heldBack, if not nil, returns the offsets at which open transactions end the export.
+	heldBack func() map[int32]int64
 	// pending has what is not sent yet, and ends with a whole line. It is empty only before the first line.
 	pending []byte
 }
@@ -77,6 +82,37 @@ func (f *exportFile) setHeaders() {
 	// A topic's name has no character that needs quoting.
 	f.w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s.jsonl"`, f.topic))
 	f.w.Header().Set("X-Accel-Buffering", "no")
+	if f.heldBack != nil && len(f.heldBack()) > 0 {
+		f.w.Header().Set("Open-Transactions", positions(f.heldBack(), maxHeaderPositions))
+	}
+}
+
+// maxHeaderPositions keeps the headers of a response within the buffer of a proxy.
+const maxHeaderPositions = 100
+
+// positions lists offsets as PARTITION:OFFSET, up to a limit.
+func positions(offsets map[int32]int64, limit int) string {
+	var list []string
+	for _, partition := range slices.Sorted(maps.Keys(offsets)) {
+		list = append(list, fmt.Sprintf("%d:%d", partition, offsets[partition]))
+	}
+	if len(list) > limit {
+		list = append(list[:limit], "...")
+	}
+	return strings.Join(list, ",")
+}
+
+// exportNotice says where open transactions would end the export of a search, or returns "".
+func exportNotice(ctx context.Context, search *browse.Search) string {
+	const listed, patience = 5, 2 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	open, _ := search.OpenTransactions(ctx) // the page names unavailable partitions, and the export checks again
+	if len(open) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("An open transaction holds back later records in %s. While it stays open, Export ends at "+
+		"the last stable offset (%s).", count(int64(len(open)), "partition"), positions(open, listed))
 }
 
 // add writes a line, which must be a JSON object.

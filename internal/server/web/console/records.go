@@ -284,6 +284,8 @@ type recordList struct {
 	Formats string `json:"-"`
 	// Export is the query string of the download.
 	Export string `json:"-"`
+	// ExportNotice says where open transactions end the download.
+	ExportNotice string `json:"exportNotice,omitempty"`
 
 	Live, Selective, MayProduce bool `json:"-"`
 	// Continue makes the script go on with the search.
@@ -341,6 +343,7 @@ func (q *request) fillList(list *recordList, s recordSearch) error {
 			err = nil
 		}
 	} else {
+		list.ExportNotice = exportNotice(q.ctx, search)
 		err = search.Run(q.ctx, b, add)
 	}
 	if list.State == browse.Running && err != nil {
