@@ -89,6 +89,34 @@ func (t *Tail) RollNeeded(b Incoming, c RollConfig, wall int64) bool {
 	return wall-t.FirstWall > c.SegmentMs
 }
 
+// Room returns how many bytes of batches RollNeeded is certain to put into one segment, and up to which timestamp, if
+// they follow an active segment and their first record has the given timestamp. The result also holds if retention
+// deletes the active segment first. Jitter that Jittered has not applied counts in full.
+func (c RollConfig) Room(active SegmentInfo, timestamp int64) (bytes, maxTimestamp int64) {
+	span := int64(math.MaxInt64)
+	if c.SegmentMs > 0 {
+		span = c.SegmentMs - min(c.JitterMs, c.SegmentMs)
+	}
+	timestamp = max(timestamp, 0)
+	if active.Bytes > 0 && active.FirstTimestamp < 0 && c.SegmentMs > 0 {
+		return 0, 0 // it rolls by the clock
+	}
+	rollsFirst := c.SegmentMs > 0 && timestamp-active.FirstTimestamp > c.SegmentMs
+	if active.Bytes == 0 || rollsFirst {
+		active = SegmentInfo{FirstTimestamp: timestamp}
+	}
+	bytes = maxSegmentBytes - active.Bytes
+	if c.SegmentBytes > 0 {
+		bytes = min(bytes, c.SegmentBytes-active.Bytes)
+	}
+	if c.IndexBytes > 0 {
+		bytes = min(bytes, (c.IndexBytes/kafkaEntryBytes-active.Entries-1)*defaultIndexInterval)
+	}
+	bytes = min(bytes, math.MaxInt32-(active.End-active.Base)) // each offset takes more than a byte
+	first := max(min(timestamp, active.FirstTimestamp), 0)
+	return max(bytes, 0), first + min(span, math.MaxInt64-first)
+}
+
 // Add updates t for a proposed batch with the given base offset.
 func (t *Tail) Add(base int64, b Incoming, roll bool, wall int64) {
 	if roll || t.Bytes == 0 {

@@ -170,3 +170,26 @@ func TestSegmentOfAWrongClockExpiresWithItsSuccessor(t *testing.T) {
 		t.Error("got no roll after the correction of the clock, want one")
 	}
 }
+
+func TestRoom(t *testing.T) {
+	c := RollConfig{SegmentBytes: 100_000, SegmentMs: 600, IndexBytes: 1 << 20}
+	tail := SegmentInfo{Base: 100, End: 110, Bytes: 40_000, Entries: 3, FirstTimestamp: 1000}
+	for _, x := range []struct {
+		name                 string
+		c                    RollConfig
+		active               SegmentInfo
+		first, bytes, latest int64
+	}{
+		{"empty", c, SegmentInfo{FirstTimestamp: -1}, 5000, 100_000, 5600},
+		{"joins the tail", c, tail, 1500, 60_000, 1600},
+		{"older than the tail", c, tail, 500, 60_000, 1100},
+		{"rolls the tail", c, tail, 1601, 100_000, 2201},
+		{"tail without timestamps", c, SegmentInfo{Bytes: 1, FirstTimestamp: -1}, 1500, 0, 0},
+		{"index", RollConfig{SegmentMs: 600, IndexBytes: 48}, tail, 1000, 8192, 1600},
+		{"jitter", RollConfig{SegmentBytes: 10, SegmentMs: 600, JitterMs: 100}, SegmentInfo{}, 0, 10, 500},
+	} {
+		if bytes, latest := x.c.Room(x.active, x.first); bytes != x.bytes || latest != x.latest {
+			t.Errorf("%s: got %d bytes up to %d, want %d up to %d", x.name, bytes, latest, x.bytes, x.latest)
+		}
+	}
+}

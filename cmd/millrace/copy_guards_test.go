@@ -8,6 +8,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/server/web/webtest"
@@ -114,5 +118,105 @@ func TestUploadWithHTTP10ReportsALateFailure(t *testing.T) {
 	lines := strings.Count(string(text), "\n")
 	if response.StatusCode/100 != 4 || lines != good+1 {
 		t.Errorf("got status %d and %d lines, want a refusal and %d", response.StatusCode, lines, good+1)
+	}
+}
+
+// asRole returns the flag of a user whose only ACLs are some roles on all topics.
+func asRole(t *testing.T, c *webtest.Cluster, name string, roles ...kmsg.ACLOperation) (string, webtest.Client) {
+	user := c.User(name)
+	for _, to := range roles {
+		c.Allow(name, to, kmsg.ACLResourceTypeTopic, "*")
+	}
+	const login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\nsasl.jaas.config=" +
+		"org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q;\n"
+	return " --client-config " + writeProperties(t, fmt.Sprintf(login, name, webtest.Password(name))), user
+}
+
+func TestCopyGuardsNeedOnlyTheStandardRoles(t *testing.T) {
+	t.Parallel()
+	c := webtest.Start(t, webtest.Options{Secured: true})
+	b := &ownBroker{Listen: c.Brokers[0].Addr()}
+	both, _ := asRole(t, c, "shop", kmsg.ACLOperationWrite, kmsg.ACLOperationRead)
+	writer, httpWriter := asRole(t, c, "writer", kmsg.ACLOperationWrite)
+	c.Topic("balances", 1, "cleanup.policy", "compact")
+	c.Topic("daily", 1, "retention.ms", "86400000")
+	c.Topic("forever", 1, "retention.ms", "-1")
+	c.Topic("weekly", 1)
+	stale := " -f json --file " + saved(t, fmt.Sprintf(`{"key":"ann","value":"100","timestamp":%d}`, daysAgo(30)))
+	b.must(t, "produce balances -k ann 5"+writer, `produce balances -f json {"key":"bob","value":"1"}`+writer)
+	b.ask("produce balances"+stale+both).wantError(t, cli.ExitFailed, `such as "ann"`, "--replace-newer")
+	b.ask("produce balances"+stale+writer).wantError(t, cli.ExitFailed, "needs READ", "--replace-newer")
+	page := c.Admin().Get("/t/balances").Want(200).Body
+	httpWriter.Do("POST", "/t/balances", page, ndjson...).Want(403, "needs READ", "without the field offset")
+	b.ask("consume balances"+wholeTopic+both).want(t, cli.ExitOK, "5\n1\n")
+	b.must(t, "produce balances --replace-newer"+stale+writer, "produce forever"+stale+writer)
+	b.ask("produce daily -f json --file "+saved(t, aged(3))+writer).wantError(t, cli.ExitRefused, "retention.ms=86400000")
+	b.must(t, "produce weekly -f json --file "+saved(t, aged(tenDaysOld...))+writer)
+	b.ask("config describe topic daily"+writer).wantError(t, cli.ExitRefused)
+}
+
+var ndjson = []string{"Content-Type", "application/x-ndjson"}
+
+func TestPageDoesNotReplaceNewerValues(t *testing.T) {
+	c, b := searchedBroker(t)
+	c.Topic("t", 3, "cleanup.policy", "compact", "min.compaction.lag.ms", "3000000000000")
+	post := func(lines string, headers ...string) webtest.Response {
+		return c.Admin().Do("POST", "/t/t?partition=1", lines, append(headers, ndjson...)...)
+	}
+	line := func(key, value string, millis int) string {
+		return fmt.Sprintf(`{"offset":0,"key":%q,"value":%q,"timestamp":%d}`+"\n", key, value, millis)
+	}
+	page := line("ann", "100", 1000) + line("bob", "1", 1500) + line("ann", "80", 2000)
+	post(page).Want(200)
+	post(page).Want(200) // its last line of each key counts
+	b.must(t, "produce t:1 -k ann 5")
+	if got := post(page).Want(409, "newer value", "without the field offset").Header.Get("Failed-Records"); got != "2" {
+		t.Errorf("got %s failed records, want the 2 of ann", got)
+	}
+	post(page, "If-Match", `"8"`).Want(409, "record 1")
+	b.ask("consume t:1 -o 6 --until-end").want(t, cli.ExitOK, "5\n1\n")
+	post(`{"key":"ann","value":"100","timestamp":1000}`).Want(200)
+	post(`{"key":"bob","value":"2","offset":0}`).Want(200)
+}
+
+func TestPageIsNotDeletedAtOnce(t *testing.T) {
+	c, b := searchedBroker(t)
+	c.Topic("t", 1)
+	post := func(lines string) webtest.Response { return c.Admin().Do("POST", "/t/t", lines, ndjson...) }
+	page := func(days ...int) string { return strings.ReplaceAll(aged(days...), `{`, `{"offset":0,`) }
+	post(page(9, 8)).Want(409, expiryRisk, "without the field offset")
+	post(page(tenDaysOld...)).Want(200)
+	b.ask("consume t"+wholeTopic).want(t, cli.ExitOK, tenDays)
+	b.ask("topic explain t:0 0 --json").wantOutput(t, `"endOffset":([789]|10),`)
+
+	c.Topic("unchecked", 1)
+	c.Admin().Do("POST", "/t/unchecked", aged(9, 8), ndjson...).Want(200)
+}
+
+func TestNewerValuesBesideAnOpenTransaction(t *testing.T) {
+	c, b := searchedBroker(t)
+	c.Topic("t", 1, "cleanup.policy", "compact")
+	write := func(key string) *kgo.Client {
+		k := c.Kafka(kgo.TransactionalID(key), kgo.TransactionTimeout(10*time.Minute))
+		noError(t, k.BeginTransaction())
+		noError(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Key: []byte(key), Value: []byte("new")}).FirstErr())
+		return k
+	}
+	b.must(t, "produce t -k stable new")
+	write("open")
+	noError(t, write("aborted").EndTransaction(t.Context(), kgo.TryAbort))
+	noError(t, write("committed").EndTransaction(t.Context(), kgo.TryCommit))
+	b.must(t, "produce t -k plain new")
+	eventually(t, "both markers are written", func() bool {
+		return c.Admin().Get("/t/t?isolation=read_uncommitted").Header.Get("Next") == "0:7"
+	})
+	for key, refused := range map[string]bool{
+		"stable": true, "open": true, "committed": true, "plain": true, "aborted": false, "other": false,
+	} {
+		line := fmt.Sprintf(`{"key":%q,"value":"old","timestamp":%d`, key, daysAgo(1))
+		r, response := b.ask("produce t -f json "+line+"}"), c.Admin().Do("POST", "/t/t", line+`,"offset":0}`, ndjson...)
+		if (r.code != cli.ExitOK) != refused || (response.Status != 200) != refused {
+			t.Errorf("%s: got %+v and the status %d, want a refusal: %v", key, r, response.Status, refused)
+		}
 	}
 }

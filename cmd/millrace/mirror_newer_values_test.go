@@ -132,7 +132,7 @@ func TestRestoreAppendsEveryKeyToAPlainTopic(t *testing.T) {
 	to.ask(readCommitted).want(t, cli.ExitOK, "first\nnewer\nlate\n")
 }
 
-func TestRestoreNeedsConsentIfItCannotReadThePolicy(t *testing.T) {
+func TestRestoreKnowsThePolicyWithoutDescribeConfigs(t *testing.T) {
 	t.Parallel()
 	from := startBroker(t)
 	to := startBroker(t, "--override=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -145,7 +145,7 @@ func TestRestoreNeedsConsentIfItCannotReadThePolicy(t *testing.T) {
 	from.must(t, "produce orders -k key stale")
 	to.produceAt(t, 30, "key", "newer")
 	to.must(t, "mirror fetch-late m")
-	to.consentTo(t, "mirror restore m --yes", "may be newer", "DESCRIBE_CONFIGS")
+	to.ask("mirror restore m").wantOutput(t, "newer record of the same key: 1 record")
 	to.await(t, readCommitted, "^first\nlost\nnewer\n$")
 }
 

@@ -49,8 +49,6 @@ type asideRestore struct {
 	restore
 	options CopyOptions
 	ranges  []*asideRange
-	// into describes the destination topics.
-	into map[string]*destination
 }
 
 // RestoreCopies appends the committed records of set-aside copies to the partitions with the same numbers, in the
@@ -95,7 +93,6 @@ func RestoreCopies(ctx context.Context, k admin.Client, copies []AsideCopy, o Co
 // checkDestinations refuses copies that have no topic to go to, and describes the topics of the others.
 func (x *asideRestore) checkDestinations(ctx context.Context, copies []AsideCopy) error {
 	const another = "create a topic with enough partitions, and name it with --to"
-	x.into = map[string]*destination{}
 	for _, c := range copies {
 		name := cmp.Or(x.options.To, c.Topic)
 		switch {
@@ -120,9 +117,7 @@ func (x *asideRestore) checkDestinations(ctx context.Context, copies []AsideCopy
 		case int(c.Partition) >= len(t.Partitions):
 			return refusef("add it with `millrace topic alter`", "topic %s has no partition %d", name, c.Partition)
 		}
-		if x.into[name] == nil {
-			x.into[name] = describeDestination(ctx, x.Client, name)
-		}
+		x.destination(ctx, name)
 	}
 	return nil
 }
@@ -220,12 +215,13 @@ func (x *asideRestore) planCopy(ctx context.Context, i int) error {
 		r.Records++
 		used.add(record)
 		keyed = keyed || record.Key != nil
-		r.into.checkAge(record.Timestamp, &x.report)
-		return checkRecord(r.newRecord(record), record.Offset, r.into, nil)
+		produced := r.newRecord(record)
+		return cmp.Or(r.checkAge(ctx, produced, record.Offset, &x.report), checkRecord(produced, record.Offset, r.into, nil))
 	})
 	if err != nil || r.Records == 0 {
 		return err
 	}
+	r.finishAges(&x.report)
 	if gone > 0 {
 		addOnce(&x.report.Risks, "%s:%d no longer has %d records that were restored from copy %s, so they are produced again",
 			r.Topic, r.Partition, gone, r.Copy)
@@ -322,5 +318,5 @@ func (r *asideRange) produce(ctx context.Context, writer *kgo.Client) error {
 	if err := r.write(ctx, writer, pending); err != nil {
 		return err
 	}
-	return r.saveProgress(ctx, r.End)
+	return r.finish(ctx, writer, r.End)
 }

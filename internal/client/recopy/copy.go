@@ -34,6 +34,7 @@ type rangeCopy struct {
 	beforeWrite func(context.Context) error
 	// beforeCommit, if not nil, gets the produced records of a transaction with their former offsets.
 	beforeCommit func(records []*kgo.Record, former []int64) error
+	shared       sharedSegment
 }
 
 // copyProgress is what earlier runs have committed. The exported fields are the offset's metadata.
@@ -120,7 +121,18 @@ func (c *rangeCopy) run(ctx context.Context, begin func(writer *kgo.Client) erro
 	if err != nil {
 		return err
 	}
-	return c.saveProgress(ctx, max(c.read.end, c.progress.next))
+	return c.finish(ctx, writer, max(c.read.end, c.progress.next))
+}
+
+// finish follows the last write, and commits the progress next.
+func (c *rangeCopy) finish(ctx context.Context, writer *kgo.Client, next int64) error {
+	if err := c.writeHeld(ctx, writer); err != nil {
+		return err
+	}
+	if err := c.saveProgress(ctx, next); err != nil {
+		return err
+	}
+	return c.into.ages.Verify(ctx)
 }
 
 func (c *rangeCopy) noteProducer(id int64) {
@@ -133,8 +145,8 @@ func (c *rangeCopy) isSuperseded(r *kgo.Record) bool {
 	return len(c.superseded) > 0 && r.Key != nil && c.superseded[digestOf(r.Key)]
 }
 
-// write produces records in one transaction.
-func (c *rangeCopy) write(ctx context.Context, writer *kgo.Client, records []*kgo.Record) error {
+// writeNow produces records in one transaction.
+func (c *rangeCopy) writeNow(ctx context.Context, writer *kgo.Client, records []*kgo.Record) error {
 	if c.beforeWrite != nil {
 		if err := c.beforeWrite(ctx); err != nil {
 			return err
@@ -157,6 +169,7 @@ func (c *rangeCopy) write(ctx context.Context, writer *kgo.Client, records []*kg
 	}
 	c.Records += int64(len(copies))
 	return c.transact(ctx, writer, copies, former[len(former)-1]+1, func() error {
+		c.noteAges(copies)
 		if c.beforeCommit == nil {
 			return nil
 		}

@@ -32,7 +32,7 @@ type keyCheck struct {
 // planKeys finds the keys that only the source has. It also checks a partition that an earlier run has finished, since
 // that run may have left some.
 func (b *copyBack) planKeys(ctx context.Context, p *returningPartition, f returnFacts) (err error) {
-	if !p.into.compacted && !describeDestination(ctx, b.here, p.Topic).compacted {
+	if !p.into.Compacted && !describeDestination(ctx, b.here, p.Topic).Compacted {
 		return nil
 	}
 	p.keys = &keyCheck{facts: f}

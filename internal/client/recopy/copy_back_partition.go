@@ -156,13 +156,17 @@ func (p *returningPartition) survey(ctx context.Context, f returnFacts, b *copyB
 			p.Records++
 			p.late.noteCopy(r)
 			b.used.add(r)
-			p.into.checkAge(r.Timestamp, &b.report)
-			refusal = cmp.Or(refusal, checkRecord(p.newRecord(r), r.Offset, p.into, b.registry))
+			produced := p.newRecord(r)
+			refusal = cmp.Or(refusal, checkRecord(produced, r.Offset, p.into, b.registry))
+			if refusal == nil {
+				refusal = p.checkAge(ctx, produced, r.Offset, &b.report)
+			}
 			p.countProcessed(r.Offset)
 		default:
 			p.Present++
 		}
 	})
+	p.finishAges(&b.report)
 	p.Late, p.ReplacedKeys = p.late.counts()
 	if n := p.late.countUndone(); n > 0 {
 		addOnce(&b.report.Risks, "%s:%d: the copies replace late writes of %s at the source that may be newer%s: "+

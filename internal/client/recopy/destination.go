@@ -4,8 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
-	"strconv"
-	"strings"
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -23,13 +22,11 @@ const (
 
 // destination is what a copy must know of the topic that it produces to. It is also the producer's compressor.
 type destination struct {
+	Policy
 	// described is false if the user may not read the topic's configs.
 	described bool
-	compacted bool
-	// upserts is set if its table has a row for each key.
-	upserts bool
-	limit   int
-	expiry  Expiry
+	limit     int
+	ages      *Ages
 	// tombstoneMillis is its delete.retention.ms.
 	tombstoneMillis int64
 	// codecs are ordered from the fastest to the strongest.
@@ -47,49 +44,20 @@ func newDestination() *destination {
 }
 
 func describeDestination(ctx context.Context, k admin.Client, topic string) *destination {
-	d := newDestination()
-	d.expiry = ExpiryOf(kadm.ResourceConfig{Name: topic}, time.Now())
+	configs := kadm.ResourceConfig{Name: topic, Err: errors.New("the response lacks the topic")}
 	described, err := k.TopicConfigs(ctx, topic)
-	if err != nil || len(described) == 0 || described[0].Err != nil {
-		return d
+	if err != nil {
+		configs.Err = err
+	} else if len(described) > 0 {
+		configs = described[0]
 	}
-	d.described = true
-	d.expiry = ExpiryOf(described[0], time.Now())
-	d.setConfigs(described[0].Configs)
+	d := newDestination()
+	d.Policy, d.described = PolicyOf(ctx, k, configs), configs.Err == nil
+	d.limit = int(d.number("max.message.bytes", defaultMessageLimit))
+	d.tombstoneMillis = d.number("delete.retention.ms", 0) // 0 is the cautious value
+	d.ages = NewExpiry(k, d.Policy, time.Now()).NewAges()
+	d.ages.maxBytes = maxSharedBytes
 	return d
-}
-
-func (d *destination) setConfigs(configs []kadm.Config) {
-	for _, c := range configs {
-		switch c.Key {
-		case "cleanup.policy":
-			d.compacted = strings.Contains(c.MaybeValue(), "compact")
-		case "table.mode":
-			d.upserts = c.MaybeValue() == "upsert"
-		case "delete.retention.ms":
-			d.tombstoneMillis, _ = strconv.ParseInt(c.MaybeValue(), 10, 64) // 0 is the cautious value
-		case "max.message.bytes":
-			if limit, err := strconv.Atoi(c.MaybeValue()); err == nil {
-				d.limit = limit
-			}
-		}
-	}
-}
-
-// mayReplaceKeys reports whether a record replaces the earlier ones of its key, or whether that is unknown.
-func (d *destination) mayReplaceKeys() bool { return d.compacted || d.upserts || !d.described }
-
-// policyDoubt ends a risk that concerns keys. It says why the risk applies to a topic that may not be compacted.
-func (d *destination) policyDoubt() string {
-	switch {
-	case d.compacted:
-		return ""
-	case d.upserts:
-		return " (the topic has an upsert table)"
-	case d.described:
-		return " (the topic's offsets have gaps, as after compaction)"
-	}
-	return " (whether the topic is compacted is unknown without DESCRIBE_CONFIGS on it)"
 }
 
 // Compress uses the fastest codec with which a batch fits. A record may be within the limit only as its producer has compressed it.

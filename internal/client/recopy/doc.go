@@ -17,6 +17,9 @@
 // compares keys (missing_keys.go, restore_keys.go). A missing key proves no deletion, so the operator decides.
 // So does the operator where a copy would replace a value that may be newer.
 //
+// The guards of a copy also serve `millrace produce` and /t (decision 112): [NewerValues] finds records that would
+// replace newer ones, and [Ages] those that retention would delete at once. A [Policy] tells them what the topic does.
+//
 // The JSON form of a Report is the commands' --json output, so its fields must not be renamed or removed. The package
 // prints nothing. Its refusals are of the type [admin.Error].
 package recopy

@@ -1,42 +1,52 @@
 package recopy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"hash/maphash"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
-	"millrace/internal/client/browse"
 )
 
-// maxLatestValues limits the keys that NewerValues holds in memory, at about 80 bytes each.
-const maxLatestValues = 1 << 22
+const (
+	// maxLatestValues limits the keys that NewerValues holds in memory.
+	maxLatestValues = 1 << 22
+	// keyBytes is about the memory of one key, and reservedKeys is for how many NewerValues reserves memory at once.
+	keyBytes     = 112
+	reservedKeys = 1024
+	// severalValues is the hash of a key whose value depends on an open transaction. It equals that of no value.
+	severalValues = 2
+)
 
 // NewerValues finds the keys whose latest records in a topic would end up replaced by older ones of an input. Only the
-// input's last record of a key counts, so a copy can be repeated.
+// input's last record of a key counts, so a copy can be repeated. The records of open transactions count as possibly
+// the latest.
 type NewerValues struct {
-	topic string
-	// connect returns a client, which NewerValues closes.
-	connect func(context.Context) (admin.Client, error)
-	// configsErr is why it is unknown whether the topic keeps only the latest record of a key.
-	configsErr error
-	limit      int
-	seed       maphash.Seed
-	// partitions and latest are read when the first record needs them.
-	partitions int
-	latest     map[digest]latestValue
+	// Reserve, if not nil, is asked for the total memory of the keys before that grows. Once it refuses, Add fails for
+	// the records that may be older than a key which has found no room.
+	Reserve func(bytes int) bool
+
+	policy Policy
+	k      admin.Client
+	limit  int
+	seed   maphash.Seed
+	// logs is nil until the first record needs the topic. latest then has every key that may be newer than sinceMillis.
+	logs        map[int32]*comparedLog
+	latest      map[digest]latestValue
+	sinceMillis int64
+	// undecided counts the records that a read holds until it finds the markers of their transactions.
+	undecided int
+	// reserved is the number of keys and undecided records that Reserve has allowed.
+	reserved int
 	// unlistedMillis is the highest timestamp among the records for which latest had no room.
 	unlistedMillis int64
 	// replaced counts the keys that the input so far would replace. example is one of them, or was.
@@ -48,87 +58,136 @@ type NewerValues struct {
 
 // latestValue is the latest record of a key in a partition.
 type latestValue struct {
-	millis int64
+	offset, millis int64
 	// hash is 0 for a tombstone.
-	hash     uint64
+	hash uint64
+	// open means that the record may yet be aborted, so that millis and hash also cover the ones before it.
+	open     bool
 	replaced bool
 }
 
-// NewNewerValues returns nil if the topic is neither compacted nor has an upsert table, does not exist, or has configs
-// that the user may not read. After any other failure to read them, Add refuses the first copy of a record with a key.
-func NewNewerValues(topic kadm.ResourceConfig, connect func(context.Context) (admin.Client, error)) *NewerValues {
-	var d destination
-	d.setConfigs(topic.Configs)
-	if errors.Is(topic.Err, kerr.UnknownTopicOrPartition) || errors.Is(topic.Err, kerr.TopicAuthorizationFailed) {
-		return nil
-	}
-	if topic.Err == nil && !d.compacted && !d.upserts {
+// NewNewerValues returns nil if the topic does not exist, or is known to be neither compacted nor to have an upsert
+// table.
+func NewNewerValues(k admin.Client, p Policy) *NewerValues {
+	if p.NewPartitions > 0 || !p.mayReplaceKeys() {
 		return nil
 	}
 	return &NewerValues{
-		topic: topic.Name, connect: connect, configsErr: topic.Err, limit: maxLatestValues, seed: maphash.MakeSeed(),
+		policy: p, k: k, limit: maxLatestValues, seed: maphash.MakeSeed(), latest: map[digest]latestValue{},
+		sinceMillis: math.MaxInt64,
 	}
+}
+
+// Prepare reads as much of the topic as records with this timestamp or a later one need. Without it, Add reads all.
+func (n *NewerValues) Prepare(ctx context.Context, oldest time.Time) error {
+	if n.Covers(oldest) {
+		return nil
+	}
+	err := n.read(ctx, oldest.UnixMilli())
+	switch {
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return &UnreadableError{n.policy}
+	case err != nil:
+		return fmt.Errorf("topic %s cannot be read to look for newer values of the keys: %w", n.policy.Topic, err)
+	}
+	return nil
+}
+
+// Covers reports whether the topic has been read for records with this timestamp.
+func (n *NewerValues) Covers(written time.Time) bool { return written.UnixMilli() >= n.sinceMillis }
+
+// UnreadableError means that the user may not read the topic whose values a copy may replace.
+type UnreadableError struct{ policy Policy }
+
+func (e *UnreadableError) Error() string {
+	return fmt.Sprintf("the records may replace newer values of their keys in topic %s%s, "+
+		"and checking that needs READ on it", e.policy.Topic, e.policy.policyDoubt())
 }
 
 // Add takes the input's next record, whose partition is -1 if its key's hash decides. written is its timestamp at the
 // source, or zero if it is no copy.
 func (n *NewerValues) Add(ctx context.Context, r *kgo.Record, written time.Time) error {
-	if r.Key == nil || (written.IsZero() && n.latest == nil) {
+	if r.Key == nil || (written.IsZero() && n.logs == nil) {
 		return nil
 	}
-	if n.configsErr != nil {
-		return fmt.Errorf("the configs of topic %s cannot be read to see whether it is compacted: %w",
-			n.topic, n.configsErr)
-	}
-	if n.latest == nil {
-		if err := n.read(ctx); err != nil {
-			return fmt.Errorf("topic %s cannot be read to look for newer values of the keys: %w", n.topic, err)
-		}
-	}
-	partition, millis := int(r.Partition), int64(math.MaxInt64)
-	if partition < 0 {
-		partition = kgo.StickyKeyPartitioner(nil).ForTopic(n.topic).Partition(r, max(n.partitions, 1))
-	}
+	millis := int64(math.MaxInt64)
 	if !written.IsZero() {
 		millis = written.UnixMilli()
 	}
-	id := keyID(partition, r.Key)
+	if millis < n.sinceMillis {
+		if err := n.Prepare(ctx, time.UnixMilli(math.MinInt64)); err != nil {
+			return err
+		}
+	}
+	id := n.idOf(r)
 	here, listed := n.latest[id]
 	if !listed {
-		if len(n.latest) >= n.limit && millis < n.unlistedMillis {
-			return fmt.Errorf("topic %s has more than %d keys, too many to look for newer values", n.topic, n.limit)
+		if n.unlistedMillis > 0 && millis < n.unlistedMillis {
+			return fmt.Errorf("topic %s has more than %d keys, too many to look for newer values",
+				n.policy.Topic, len(n.latest))
 		}
 		return nil
 	}
 	replaced := millis < here.millis && n.hash(r.Value) != here.hash
-	switch {
-	case replaced && !here.replaced:
-		n.replaced++
-	case !replaced && here.replaced:
-		n.replaced--
-	}
-	here.replaced = replaced
-	n.latest[id] = here
+	n.mark(id, replaced)
 	if replaced && !n.latest[n.exampleID].replaced {
 		n.example, n.exampleID = slices.Clone(r.Key[:min(len(r.Key), maxNamedKey)]), id
 	}
 	return nil
 }
 
+// mark sets whether the input replaces the value of a listed key.
+func (n *NewerValues) mark(id digest, replaced bool) {
+	here := n.latest[id]
+	switch {
+	case replaced == here.replaced:
+		return
+	case replaced:
+		n.replaced++
+	default:
+		n.replaced--
+	}
+	here.replaced = replaced
+	n.latest[id] = here
+}
+
 // IsTopicEmpty reports whether the topic has turned out to have no keys, so that Add has no more effect.
-func (n *NewerValues) IsTopicEmpty() bool { return n.latest != nil && len(n.latest) == 0 }
+func (n *NewerValues) IsTopicEmpty() bool {
+	return n.sinceMillis == math.MinInt64 && len(n.latest) == 0 && n.unlistedMillis == 0
+}
 
 // Replaces reports whether the input would replace a newer record if it ended here.
 func (n *NewerValues) Replaces() bool { return n.replaced > 0 }
 
+// ReplacesKeyOf is Replaces for the key of one record.
+func (n *NewerValues) ReplacesKeyOf(r *kgo.Record) bool {
+	return n.replaced > 0 && r.Key != nil && n.latest[n.idOf(r)].replaced
+}
+
+// Withdraw forgets the older records of a record's key, which the caller does not write.
+func (n *NewerValues) Withdraw(r *kgo.Record) { n.mark(n.idOf(r), false) }
+
 // Risk describes what Replaces has found.
 func (n *NewerValues) Risk() string {
 	text := fmt.Sprintf("older records would replace the newer values or tombstones of %s in topic %s",
-		human.Count(n.replaced, "key"), n.topic)
-	if n.latest[n.exampleID].replaced {
+		human.Count(n.replaced, "key"), n.policy.Topic)
+	if example := n.latest[n.exampleID]; example.replaced {
 		text += fmt.Sprintf(", such as %q", n.example)
+		if example.open {
+			text += ", which an open transaction has written"
+		}
+	}
+	if n.policy.Err != nil {
+		text += n.policy.policyDoubt()
 	}
 	return text
+}
+
+func (n *NewerValues) idOf(r *kgo.Record) digest {
+	if r.Partition < 0 {
+		return keyID(int(hashKey(r.Key, int32(max(len(n.logs), 1)))), r.Key)
+	}
+	return keyID(int(r.Partition), r.Key)
 }
 
 // keyID includes the partition, since a record replaces only those in its own.
@@ -139,84 +198,4 @@ func (n *NewerValues) hash(value []byte) uint64 {
 		return 0
 	}
 	return maphash.Bytes(n.seed, value) | 1
-}
-
-// read finds the latest committed record of each key. It fails if a transaction stays open, since that hides some.
-func (n *NewerValues) read(ctx context.Context) error {
-	k, err := n.connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer k.Kafka.Close()
-	bounds, err := boundsOf(ctx, k, n.topic)
-	if err != nil {
-		return err
-	}
-	n.partitions, n.latest = len(bounds), map[digest]latestValue{}
-	next, ends := map[int32]int64{}, map[int32]int64{}
-	for at, b := range bounds {
-		if b.start < b.end {
-			next[at.Partition], ends[at.Partition] = b.start, b.end
-		}
-	}
-	if len(ends) == 0 {
-		return nil
-	}
-	open, err := browse.AwaitTransactions(ctx, k.Kafka, n.topic, ends, time.Now().Add(browse.TransactionWait))
-	if err != nil {
-		return err
-	}
-	for partition, stable := range open {
-		return browse.OpenTransaction(n.topic, partition, stable)
-	}
-	return n.scan(ctx, k.Kafka, next, ends)
-}
-
-// scan notes the records of some partitions. Unlike logRange.scan, it also ends if the last ones are compacted.
-func (n *NewerValues) scan(ctx context.Context, contact *kgo.Client, next, ends map[int32]int64) error {
-	from := map[int32]kgo.Offset{}
-	for partition, offset := range next {
-		from[partition] = kgo.NewOffset().At(offset)
-	}
-	reader, err := kgo.NewClient(append(slices.Clone(contact.Opts()), kgo.KeepControlRecords(),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond),
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{n.topic: from}))...)
-	if err != nil {
-		return err
-	}
-	defer reader.Close()
-	for lastRecord := time.Now(); len(ends) > 0; {
-		limited, cancel := context.WithTimeout(ctx, time.Second)
-		fetches := reader.PollFetches(limited)
-		cancel()
-		switch err := cmp.Or(ctx.Err(), fetches.Err()); {
-		case errors.Is(err, context.DeadlineExceeded) && time.Since(lastRecord) < time.Minute:
-			limited, cancel := context.WithTimeout(ctx, time.Minute)
-			browse.SkipGaps(limited, contact, n.topic, true, next, ends) // the reader reports a lasting failure
-			cancel()
-		case err != nil:
-			return err
-		}
-		fetches.EachRecord(func(r *kgo.Record) {
-			lastRecord, next[r.Partition] = time.Now(), r.Offset+1
-			if !r.Attrs.IsControl() {
-				n.note(r)
-			}
-		})
-		maps.DeleteFunc(ends, func(partition int32, end int64) bool { return next[partition] >= end })
-	}
-	return nil
-}
-
-// note takes the next record of a partition of the topic.
-func (n *NewerValues) note(r *kgo.Record) {
-	if r.Key == nil {
-		return
-	}
-	id, millis := keyID(int(r.Partition), r.Key), r.Timestamp.UnixMilli()
-	if _, listed := n.latest[id]; !listed && len(n.latest) >= n.limit {
-		n.unlistedMillis = max(n.unlistedMillis, millis)
-		return
-	}
-	n.latest[id] = latestValue{millis: millis, hash: n.hash(r.Value)}
 }

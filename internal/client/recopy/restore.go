@@ -64,6 +64,8 @@ type restore struct {
 	copies   []*rangeCopy
 	// guards are those of the copies whose records may replace others of their keys.
 	guards []*keyGuard
+	// into describes the destination topics.
+	into map[string]*destination
 	// evidence is read for the first record that has a schema id.
 	evidence *idEvidence
 }
@@ -152,6 +154,17 @@ func (x *restore) plan(ctx context.Context, ranges []admin.LostRange, selects fu
 	return x.guardMovedKeys(ctx)
 }
 
+// destination describes a topic once, so that the check of ages knows what earlier ranges append to it.
+func (x *restore) destination(ctx context.Context, topic string) *destination {
+	if x.into == nil {
+		x.into = map[string]*destination{}
+	}
+	if x.into[topic] == nil {
+		x.into[topic] = describeDestination(ctx, x.Client, topic)
+	}
+	return x.into[topic]
+}
+
 func (x *restore) lostRange(r admin.LostRange) logRange {
 	return logRange{x.Client, r.KeptIn, r.Partition, r.Start, r.End}
 }
@@ -171,7 +184,7 @@ func (x *restore) planRange(ctx context.Context, r admin.LostRange) error {
 	if !exists {
 		return refusef("add it with `millrace topic alter`", "topic %s has no partition %d", r.Topic, r.Partition)
 	}
-	c.into = describeDestination(ctx, x.Client, r.Topic)
+	c.into = x.destination(ctx, r.Topic)
 	whole := logRange{x.Client, r.Topic, r.Partition, b.start, b.end}
 	before := logRange{x.Client, r.Topic, r.Partition, b.start, min(r.Start, b.end)}
 	search := newCopySearch()
@@ -233,9 +246,12 @@ func (x *restore) survey(ctx context.Context, c *rangeCopy, used usedIDs) (err e
 		default:
 			c.Records++
 			used.add(r)
-			c.into.checkAge(r.Timestamp, &x.report)
 			refusal = cmp.Or(refusal, checkRecord(produced, r.Offset, c.into, x.registry))
+			if refusal == nil {
+				refusal = c.checkAge(ctx, produced, r.Offset, &x.report)
+			}
 		}
 	})
+	c.finishAges(&x.report)
 	return cmp.Or(err, refusal)
 }

@@ -150,7 +150,7 @@ func (g *keyGuard) readRules(ctx context.Context) (keyRules, error) {
 	c := g.copy
 	compacted, err := g.checked.from(max(c.Start, g.checked.start)).hasGaps(ctx)
 	return keyRules{
-		diverged: c.Start, compacted: c.into.compacted, byCompaction: compacted, byRetention: g.checked.start > c.Start,
+		diverged: c.Start, compacted: c.into.Compacted, byCompaction: compacted, byRetention: g.checked.start > c.Start,
 		tombstonesSince: time.Now().UnixMilli() - c.into.tombstoneMillis,
 	}, err
 }
@@ -230,7 +230,7 @@ func (g *keyGuard) recheck(ctx context.Context) error {
 			_, isLost := g.keys[key]
 			switch {
 			case !isLost, r.Key == nil, c.superseded[key], g.stateOf(r).restored:
-			case c.into.compacted && i < len(committed):
+			case c.into.Compacted && i < len(committed):
 				c.superseded[key] = true
 			default:
 				return refusef(repeatHint,

@@ -166,11 +166,22 @@ func (s *Settings) ShardSettings(image *catalog.Image, t *catalog.Topic) shard.S
 	return out
 }
 
+// RollConfig returns the settings for the segments of a topic.
+func RollConfig(c *config.Topic) partition.RollConfig {
+	roll := partition.RollConfig{
+		SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, JitterMs: c.SegmentJitterMs, IndexBytes: c.IndexBytes,
+	}
+	if c.Compact {
+		roll.SegmentMs = min(roll.SegmentMs, c.MaxLagMs)
+	}
+	return roll
+}
+
 // ConfiguredSettings converts a topic's config to the settings of its partitions.
 func (s *Settings) ConfiguredSettings(image *catalog.Image, t *catalog.Topic) shard.Settings {
 	c := s.TopicConfig(image, t)
 	out := shard.Settings{
-		Roll:      partition.RollConfig{SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, JitterMs: c.SegmentJitterMs, IndexBytes: c.IndexBytes},
+		Roll:      RollConfig(&c),
 		Retention: partition.RetentionConfig{RetentionMs: -1, RetentionBytes: -1},
 		MinInSync: c.MinInsyncReplicas,
 		Throttled: config.ListsThrottled(t.Configs),
@@ -179,7 +190,6 @@ func (s *Settings) ConfiguredSettings(image *catalog.Image, t *catalog.Topic) sh
 	if c.Compact {
 		out.Compaction = &partition.CompactionConfig{MinDirtyRatio: c.MinDirtyRatio, MinLagMs: c.MinLagMs, MaxLagMs: c.MaxLagMs,
 			DeleteRetentionMs: c.DeleteRetentionMs, SegmentBytes: c.SegmentBytes}
-		out.Roll.SegmentMs = min(out.Roll.SegmentMs, c.MaxLagMs)
 	}
 	if tier := c.Tiering; tier.Enabled && !tier.CopyDisabled {
 		out.LocalRetention = &partition.RetentionConfig{RetentionMs: tier.LocalMs, RetentionBytes: tier.LocalBytes}

@@ -15,5 +15,8 @@
 // end offset. adminapi.CallRecentEnds also returns the ends of the last seconds, for a client that must not delete what was
 // written while its request was in flight.
 //
+// adminapi.CallTopicPolicy and adminapi.CallSegmentRoom tell a producer what retention and compaction would do to the
+// records that it copies (topic_policy.go, decision 112).
+//
 // Produce and Fetch are the hot paths of the broker: avoid allocations per request.
 package records

@@ -58,6 +58,8 @@ func New(b *core.Broker, t *transactions.Service, r *schemalog.Service, routeLim
 		},
 		AdminCalls: []core.AdminCall{
 			core.AdminPerResource(adminapi.CallRecentEnds, core.Needs(access.Topic, access.Describe), s.recentEnds),
+			core.AdminPerResource(adminapi.CallTopicPolicy, core.Needs(access.Topic, access.Write), s.topicPolicy),
+			core.AdminPerResource(adminapi.CallSegmentRoom, core.Needs(access.Topic, access.Write), s.segmentRoom),
 		},
 		PeerCalls: []core.PeerCall{
 			core.JSONCall(callClears, func(now host.Instant, q *[]inquiredBatch) []bool { return s.inquiries.serve(now, *q) }),

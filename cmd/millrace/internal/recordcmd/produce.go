@@ -14,6 +14,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
+	"millrace/internal/client/admin"
 	"millrace/internal/client/recopy"
 )
 
@@ -47,7 +48,7 @@ type produceOptions struct {
 	// text is set for a validated file, whose encoding is detected.
 	text          bool
 	lineEnds      lineEnds
-	expiry        *expiryCheck
+	expiry        *expiryGuard
 	acceptExpired bool
 	// newer is nil unless the records can replace newer values.
 	newer        *recopy.NewerValues
@@ -128,7 +129,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 	f.Int64Var(&o.timestamp, "timestamp", 0, "timestamp of every record: Unix milliseconds, or another `time` "+
 		"(0: now, or the one in the JSON)")
 	cli.AcceptTime(f.Lookup("timestamp"))
-	f.BoolVar(&o.acceptExpired, "accept-expired", false, "also write records that are older than the topic's retention")
+	f.BoolVar(&o.acceptExpired, "accept-expired", false, "also write records that retention would delete at once")
 	f.BoolVar(&o.replaceNewer, replaceNewerFlag, false, "let JSON records replace newer values of their keys")
 	f.Int64Var(&o.expect, "expect", 0, "write all records as one batch, and only if the partition's next offset is this `offset`")
 	f.BoolVar(&o.whole, "whole", false, "write the whole input as one record instead of one per line")
@@ -190,7 +191,7 @@ func (o *produceOptions) clientOptions(idempotentGiven bool) ([]kgo.Opt, error) 
 	}
 	if o.partition >= 0 {
 		opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	} else if o.keepPartition {
+	} else if o.keepPartition || o.guardsExpiry() {
 		opts = append(opts, kgo.RecordPartitioner(keepingPartitioner{}))
 	}
 	return opts, nil
@@ -212,15 +213,23 @@ func ProducerOptions(topic, compression, acks string) ([]kgo.Opt, error) {
 	return o.clientOptions(false)
 }
 
-// loadLimits prepares the checks that depend on the topic's configs, and returns its largest batch size.
-func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session) (int32, error) {
-	topic, err := describeTopic(ctx, s, o.topic)
-	if err != nil {
-		return 0, err
+// loadLimits prepares the guards of a copy, which use the client, and returns the topic's largest batch size.
+func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session, k admin.Client) int32 {
+	topic := describeTopic(ctx, s, k, o.topic)
+	guardsNewer := o.format == "json" && !o.replaceNewer
+	if !guardsNewer && !o.guardsExpiry() {
+		return maxBatchBytes(topic)
 	}
-	o.expiry = newExpiryCheck(ctx, s, o, topic)
-	o.newer = newNewerValues(s, o, topic)
-	return maxBatchBytes(topic), nil
+	ctx, cancel := context.WithTimeout(ctx, s.OptionalTimeout())
+	defer cancel()
+	policy := recopy.PolicyOf(ctx, k, topic)
+	if guardsNewer {
+		o.newer = recopy.NewNewerValues(k, policy)
+	}
+	if o.guardsExpiry() {
+		o.expiry = &expiryGuard{Expiry: recopy.NewExpiry(k, policy, time.Now()), session: s}
+	}
+	return maxBatchBytes(topic)
 }
 
 func produce(ctx context.Context, s *cli.Session, o produceOptions, values []string, opts []kgo.Opt) error {
@@ -228,10 +237,12 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	if err := o.checkDelay(ctx, s); err != nil {
 		return err
 	}
-	largest, err := o.loadLimits(ctx, s)
+	contact, err := s.Connect(ctx)
 	if err != nil {
 		return err
 	}
+	defer contact.Close()
+	largest := o.loadLimits(ctx, s, admin.NewClient(contact, o.timeout))
 	if err := o.schemas.load(ctx, s, o.topic); err != nil {
 		return err
 	}
@@ -253,9 +264,21 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 		return err
 	}
 	if o.hasExpect {
-		return produceExpecting(ctx, s, &o, input, c)
+		err = produceExpecting(ctx, s, &o, input, c)
+	} else {
+		err = produceLines(ctx, s, &o, input, c, largest)
 	}
-	t := &tally{partitions: map[int32]*producedPartition{}, noOffsets: o.acks == "0"}
+	if err != nil {
+		return asRefusal(err)
+	}
+	return o.expiry.verify(ctx)
+}
+
+// produceLines writes the input, and reports what was acknowledged.
+func produceLines(
+	ctx context.Context, s *cli.Session, o *produceOptions, input *recordInput, c *kgo.Client, largest int32,
+) error {
+	t := &tally{expiry: o.expiry, partitions: map[int32]*producedPartition{}, noOffsets: o.acks == "0"}
 	t.waiting.began = time.Now()
 	stop := func() {}
 	if !input.interactive {
@@ -263,11 +286,11 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	}
 	sent := make(chan error, 1) // buffered: after a timeout nothing waits for the input, which may stay open
 	go func() {
-		inputErr := produceAll(ctx, c, &o, input, t)
+		inputErr := produceAll(ctx, c, o, input, t)
 		flushErr := c.Flush(ctx) // the records before an invalid line are still delivered
 		sent <- cmp.Or(inputErr, flushErr)
 	}()
-	err = t.await(sent, o.timeout)
+	err := t.await(sent, o.timeout)
 	c.Close() // which fails the outstanding records
 	t.open.Wait()
 	stop()
@@ -282,7 +305,7 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	if t.first != nil {
 		s.Note("%s not acknowledged", human.Count(t.failed, "record"))
 		if err = t.refused.askReason(ctx, s, o.topic, input, largest); err == nil {
-			err = explainProduce(ctx, s, &o, t.first)
+			err = explainProduce(ctx, s, o, t.first)
 		}
 	}
 	if t.expired {
@@ -302,9 +325,12 @@ func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, input *re
 	// The clock is read once for up to chunkBytes of records, since it costs as much as buffering a small one.
 	var now time.Time
 	bytesSinceNow := 0
-	err := o.eachLine(ctx, input, func(l *inputLine) error {
+	err := o.eachKeptLine(ctx, input, func(l *inputLine) error {
 		number := l.number
-		if l.opensChunk || bytesSinceNow >= chunkBytes {
+		if l.newBatch {
+			_ = c.Flush(ctx) // it fails only with the context
+		}
+		if l.opensChunk || l.newBatch || bytesSinceNow >= chunkBytes {
 			t.awaitWindow(ctx)
 			now, bytesSinceNow = time.Now(), 0
 		}

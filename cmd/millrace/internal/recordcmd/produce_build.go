@@ -69,7 +69,7 @@ func (b *recordBuilder) build(r *kgo.Record, line []byte) (written time.Time, er
 		r.Timestamp = time.Now().Add(b.delay)
 	}
 	r.Headers = append(r.Headers, b.recordHeaders...)
-	return written, b.expiry.check(r.Timestamp)
+	return written, nil
 }
 
 // fromText takes the key and the value from a line in any format but JSON.

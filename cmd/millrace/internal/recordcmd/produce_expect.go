@@ -62,13 +62,16 @@ func produceExpecting(ctx context.Context, s *cli.Session, o *produceOptions, in
 		cause := admin.NewClient(c, s.OptionalTimeout()).ExplainProduce(ctx, o.topic, err)
 		return cmp.Or(batch.explain(err, input), cause, err)
 	}
+	for i, r := range records {
+		o.expiry.noteWritten(partition, base+int64(i), r.Timestamp)
+	}
 	written := &producedPartition{Partition: partition, Records: len(records), FirstOffset: base, LastOffset: base + int64(len(records)) - 1}
 	return printProduced(s, o.topic, &tally{partitions: map[int32]*producedPartition{partition: written}})
 }
 
 // readBatch reads all records. The broker applies the topic's limit, after compression; this one only bounds memory.
 func readBatch(ctx context.Context, o *produceOptions, input *recordInput) (batch numberedRecords, _ error) {
-	err := o.eachLine(ctx, input, func(l *inputLine) error {
+	err := o.eachKeptLine(ctx, input, func(l *inputLine) error {
 		switch {
 		case l.err != nil:
 			return input.explain(l)

@@ -42,19 +42,14 @@ func (o *produceOptions) decode(what string, b []byte) ([]byte, error) {
 const DefaultBatch = 1000000
 
 // describeTopic returns the topic's configs, or in Err why they cannot be read: producing does not need them.
-func describeTopic(ctx context.Context, s *cli.Session, topic string) (kadm.ResourceConfig, error) {
-	c, err := s.Connect(ctx)
-	if err != nil {
-		return kadm.ResourceConfig{}, err
-	}
-	defer c.Close()
+func describeTopic(ctx context.Context, s *cli.Session, k admin.Client, topic string) kadm.ResourceConfig {
 	ctx, cancel := context.WithTimeout(ctx, s.OptionalTimeout())
 	defer cancel()
-	configs, err := admin.NewClient(c, s.Timeout).TopicConfigs(ctx, topic)
+	configs, err := k.TopicConfigs(ctx, topic)
 	if err != nil || len(configs) == 0 {
-		return kadm.ResourceConfig{Name: topic, Err: cmp.Or(err, errors.New("the response lacks the topic"))}, nil
+		return kadm.ResourceConfig{Name: topic, Err: cmp.Or(err, errors.New("the response lacks the topic"))}
 	}
-	return configs[0], nil
+	return configs[0]
 }
 
 // maxBatchBytes returns the topic's max.message.bytes.

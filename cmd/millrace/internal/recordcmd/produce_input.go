@@ -109,7 +109,11 @@ func isRegular(f *os.File) bool {
 func (o *produceOptions) checkFile(ctx context.Context, s *cli.Session, file *os.File, largest int32) error {
 	o.text = true
 	refuse := func(number int, cause error) error {
-		return &cli.Failure{Exit: cli.ExitFailed, Hint: "nothing was written",
+		exit := cli.ExitFailed
+		if expired, ok := errors.AsType[expiredError](cause); ok {
+			exit, number = cli.ExitRefused, expired.line
+		}
+		return &cli.Failure{Exit: exit, Hint: "nothing was written",
 			Message: fmt.Sprintf("line %d of %s: %v", number, cmp.Or(o.file, "the input"), cause)}
 	}
 	var survey crlfSurvey
@@ -122,8 +126,9 @@ func (o *produceOptions) checkFile(ctx context.Context, s *cli.Session, file *os
 		return survey.add(&o.lineEnds, line), nil
 	}}
 	input.checked = o.newer == nil
+	ages := o.expiry.newCheck()
 	err := o.eachLine(ctx, input, func(l *inputLine) error {
-		if err := o.checkLine(ctx, l, largest); err != nil {
+		if err := o.checkLine(ctx, l, ages, largest); err != nil {
 			return cmp.Or(ctx.Err(), refuse(l.number, err))
 		}
 		if l.number == 1 && bytes.IndexByte(l.text, 0) >= 0 {
@@ -138,6 +143,9 @@ func (o *produceOptions) checkFile(ctx context.Context, s *cli.Session, file *os
 		return refuse(survey.doubtful, errBinaryCR)
 	}
 	o.lineEnds.crlf = true
+	if err := ages.end(); err != nil {
+		return refuse(0, err)
+	}
 	if err := o.checkNewer(); err != nil {
 		return &cli.Failure{Exit: cli.ExitFailed, Message: err.Error(), Hint: "nothing was written"}
 	}
@@ -145,9 +153,12 @@ func (o *produceOptions) checkFile(ctx context.Context, s *cli.Session, file *os
 }
 
 // checkLine checks that a line is valid, and fits the topic's size limit.
-func (o *produceOptions) checkLine(ctx context.Context, l *inputLine, largest int32) error {
+func (o *produceOptions) checkLine(ctx context.Context, l *inputLine, ages *ageCheck, largest int32) error {
 	if l.record == nil {
 		return l.err
+	}
+	if _, err := ages.add(ctx, l.number, l.record); err != nil {
+		return err
 	}
 	if err := o.compare(ctx, l.record, l.written); err != nil {
 		return err

@@ -1,18 +1,16 @@
 package recordcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
-	"millrace/internal/client/admin"
-	"millrace/internal/client/recopy"
 )
 
 const (
@@ -22,20 +20,6 @@ const (
 	// heldNoteDelay is how long lines wait before the user is told, since a pipe may never end.
 	heldNoteDelay = 5 * time.Second
 )
-
-// newNewerValues returns the check that keeps a copy from undoing later writes, or nil if none is needed.
-func newNewerValues(s *cli.Session, o *produceOptions, topic kadm.ResourceConfig) *recopy.NewerValues {
-	if o.format != "json" || o.replaceNewer {
-		return nil
-	}
-	return recopy.NewNewerValues(topic, func(ctx context.Context) (admin.Client, error) {
-		c, err := s.Connect(ctx)
-		if err != nil {
-			return admin.Client{}, err
-		}
-		return admin.NewClient(c, o.timeout), nil
-	})
-}
 
 // compare passes a record to the check for newer values.
 func (o *produceOptions) compare(ctx context.Context, r *kgo.Record, written time.Time) error {
@@ -48,11 +32,14 @@ func (o *produceOptions) compare(ctx context.Context, r *kgo.Record, written tim
 	return nil
 }
 
-// compareLine is compare for a line whose record has not been built.
-func (b *recordBuilder) compareLine(ctx context.Context, line []byte) error {
+// compareLine passes a line whose record has not been built to both checks.
+func (b *recordBuilder) compareLine(ctx context.Context, line []byte, ages *ageCheck) error {
 	r := new(kgo.Record)
 	written, err := b.build(r, line)
 	if err != nil {
+		return err
+	}
+	if _, err := ages.add(ctx, 0, r); err != nil {
 		return err
 	}
 	return b.compare(ctx, r, written)
@@ -74,12 +61,14 @@ func (o *produceOptions) checkNewer() error {
 }
 
 // holdOlder guards an input that cannot be read twice. From a line that is older than its key's value in the topic, it
-// holds the lines back until later ones have made up for that, as they do when a copy is repeated.
+// holds the lines back until later ones have made up for that, as they do when a copy is repeated. It checks their
+// ages too, since a refusal of those could otherwise stop the input before the lines that make up.
 func (o *produceOptions) holdOlder(ctx context.Context, s *cli.Session, input *recordInput) {
 	if o.newer == nil || o.text { // checkFile has compared a file
 		return
 	}
 	next, ready, b := input.next, input.ready, &recordBuilder{produceOptions: o}
+	ages := o.expiry.newCheck()
 	var held [][]byte
 	// Even a line that has arrived may be held until the pipe delivers another.
 	input.ready = func() bool { return len(held) > 0 || (o.newer.IsTopicEmpty() && ready()) }
@@ -88,7 +77,7 @@ func (o *produceOptions) holdOlder(ctx context.Context, s *cli.Session, input *r
 			if o.newer.IsTopicEmpty() {
 				return next()
 			}
-			if held, err = o.readUntilHarmless(ctx, s, b, next); err != nil {
+			if held, err = o.readUntilHarmless(ctx, s, b, ages, next); err != nil {
 				return nil, err
 			}
 		}
@@ -100,35 +89,38 @@ func (o *produceOptions) holdOlder(ctx context.Context, s *cli.Session, input *r
 
 // readUntilHarmless returns the fewest lines after which no newer value is replaced.
 func (o *produceOptions) readUntilHarmless(
-	ctx context.Context, s *cli.Session, b *recordBuilder, next func() ([]byte, error),
+	ctx context.Context, s *cli.Session, b *recordBuilder, ages *ageCheck, next func() ([]byte, error),
 ) (lines [][]byte, _ error) {
+	harm := func() error { return cmp.Or(o.checkNewer(), ages.end()) }
 	for size := 0; size < heldBytesMax; {
 		line, err := next()
 		if errors.Is(err, io.EOF) && len(lines) > 0 {
-			return nil, o.checkNewer()
+			return nil, harm()
 		}
 		if err != nil {
 			return nil, err
 		}
 		if !o.skips(line) {
-			err = b.compareLine(ctx, line)
+			err = b.compareLine(ctx, line, ages)
 		}
-		if _, uncompared := errors.AsType[uncomparedError](err); uncompared {
+		_, uncompared := errors.AsType[uncomparedError](err)
+		_, expired := errors.AsType[expiredError](err)
+		if uncompared || expired {
 			return nil, err
 		}
 		if err != nil && len(lines) > 0 {
-			return nil, fmt.Errorf("%w; a later line is invalid: %w", o.checkNewer(), err)
+			return nil, fmt.Errorf("%w; a later line is invalid: %w", harm(), err)
 		}
 		lines = append(lines, line)
 		size += len(line) + 32 // with its entry in lines
-		if !o.newer.Replaces() {
+		if !o.newer.Replaces() && !ages.isWaiting() {
 			return lines, nil // the caller reports an invalid line, with its number
 		}
 		if len(lines) == 1 {
-			risk := o.checkNewer()
+			risk := harm()
 			note := time.AfterFunc(heldNoteDelay, func() { s.Note("waiting for the rest of the input: %v", risk) })
 			defer note.Stop()
 		}
 	}
-	return nil, fmt.Errorf("%w, and --file checks an input of this size to its end", o.checkNewer())
+	return nil, fmt.Errorf("%w, and --file checks an input of this size to its end", harm())
 }

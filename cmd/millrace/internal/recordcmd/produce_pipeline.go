@@ -27,6 +27,8 @@ type inputLine struct {
 	text   []byte
 	// opensChunk means that any time may have passed since the line before.
 	opensChunk bool
+	// newBatch means that the record must not share a batch with earlier ones.
+	newBatch bool
 	// record is nil if the line holds none, and after an error.
 	record *kgo.Record
 	// written is the line's own timestamp.

@@ -25,6 +25,7 @@ type tally struct {
 	mu         sync.Mutex
 	partitions map[int32]*producedPartition
 	noOffsets  bool // acks 0 returns no offsets
+	expiry     *expiryGuard
 	done       atomic.Int64
 	failed     int
 	first      error
@@ -55,6 +56,7 @@ func (t *tally) acknowledge(line int, r *kgo.Record, err error) {
 	if t.noOffsets {
 		r.Offset = -1
 	}
+	t.expiry.noteWritten(r.Partition, r.Offset, r.Timestamp)
 	p := t.partitions[r.Partition]
 	if p == nil {
 		p = &producedPartition{Partition: r.Partition, FirstOffset: r.Offset, LastOffset: r.Offset}

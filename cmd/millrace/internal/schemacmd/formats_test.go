@@ -15,7 +15,7 @@ func TestChosenFormats(t *testing.T) {
 		return k.Do("POST", "/t/"+topic, lines, "Content-Type", "application/x-ndjson")
 	}
 	sh.Topic("counts", 1)
-	sh.Topic("copy", 1)
+	sh.Topic("copy", 1, "retention.ms", "-1") // the records are of 1970
 	const id = "123e4567-e89b-12d3-a456-426614174000"
 	post("counts", `{"key":{"base64":"Ej5FZ+ibEtOkVkJmFBdAAA=="},"value":{"base64":"ACAAAAAAAAE="},"timestamp":1}
 		{"key":"`+id+`","value":null,"timestamp":2}

@@ -5,6 +5,7 @@
 //	lines.go     the NDJSON input format
 //	upload.go    POST of NDJSON, answered while it arrives
 //	write.go     appends batches, and isolates the records that a broker refuses
+//	copy_guard.go  refuses the lines of a page that would undo newer values, or be deleted at once
 //	position.go  positions, and where a read starts
 //	reader.go    fetches from partition leaders
 //	clients.go   keeps the readers' Kafka clients between requests

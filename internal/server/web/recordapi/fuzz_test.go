@@ -64,7 +64,7 @@ func FuzzLines(f *testing.F) {
 			if err == errLongLine {
 				continue
 			}
-			if _, err := unregistered().parseLine(text); err != nil && explain(err).Status != 422 {
+			if _, _, err := unregistered().parseLine(text); err != nil && explain(err).Status != 422 {
 				t.Errorf("%q: got %+v, want a record or 422", text, explain(err))
 			}
 		}
@@ -79,7 +79,7 @@ func FuzzRoundTrip(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		data = append([]byte{}, data...)
 		text := (&renderer{raw: true}).appendRecord(nil, &kgo.Record{Key: data, Value: data, Timestamp: time.UnixMilli(1), Headers: []kgo.RecordHeader{{Key: "h", Value: data}}})
-		r, err := unregistered().parseLine(text)
+		r, _, err := unregistered().parseLine(text)
 		if err != nil || bytes.ContainsAny(text, "\r\n") {
 			t.Fatalf("%q: got %q (%v), want one valid line", data, text, err)
 		}

@@ -34,6 +34,8 @@ var lineFields = []string{
 type line struct {
 	key, value linePart
 	headers    document.Value
+	// ofPage is set if it has an offset.
+	ofPage bool
 }
 
 // linePart has the fields of a line for its key or its value.
@@ -87,7 +89,7 @@ const lineForm = `a line is {"key":…,"value":…,"headers":{…},"partition":�
 // read fills the line, and the record's partition and timestamp.
 func (l *line) read(object document.Value, r *kgo.Record) error {
 	var f serde.Fields
-	negative, ofPage := false, false
+	negative := false
 	for name := range f.Each(object, lineFields) {
 		switch name {
 		case "headers":
@@ -101,7 +103,7 @@ func (l *line) read(object document.Value, r *kgo.Record) error {
 				r.Timestamp, negative = time.UnixMilli(millis), negative || millis < 0
 			}
 		case "offset":
-			_, ofPage = f.Int(64)
+			_, l.ofPage = f.Int(64)
 		default:
 			if field, ok := strings.CutPrefix(name, "key_"); ok || name == "key" {
 				l.key.read(field, &f)
@@ -117,7 +119,7 @@ func (l *line) read(object document.Value, r *kgo.Record) error {
 		return malformed("the field value is missing, which is null for a tombstone; %s", lineForm)
 	case negative:
 		return malformed("the partition and the timestamp cannot be negative")
-	case ofPage: // it omits the default context
+	case l.ofPage: // it omits the default context
 		l.key.context = cmp.Or(l.key.context, schemas.DefaultContext)
 		l.value.context = cmp.Or(l.value.context, schemas.DefaultContext)
 	}
@@ -128,26 +130,27 @@ func malformed(format string, args ...any) error {
 	return refuse(http.StatusUnprocessableEntity, format, args...)
 }
 
-// parseLine converts a line to a record, with the request's headers after its own.
-func (w *writer) parseLine(text []byte) (*kgo.Record, error) {
+// parseLine converts a line to a record, with the request's headers after its own. It reports whether the line has an
+// offset.
+func (w *writer) parseLine(text []byte) (_ *kgo.Record, ofPage bool, _ error) {
 	r, parsed := &kgo.Record{Partition: anyPartition}, false
+	l := line{key: linePart{Part: serde.Key}, value: linePart{Part: serde.Value}}
 	err := rest.ParseJSON(w.hold, text, func(object document.Value) error {
 		parsed = true
-		return w.fill(r, object)
+		return w.fill(r, &l, object)
 	})
 	switch {
 	case parsed || errors.Is(err, memory.ErrBusy):
-		return r, err
+		return r, l.ofPage, err
 	case errors.Is(err, schema.ErrNotUTF8):
-		return nil, malformed(`the line is not UTF-8; write binary data as {"base64":"…"}`)
+		return nil, false, malformed(`the line is not UTF-8; write binary data as {"base64":"…"}`)
 	case serde.HasSeveralValues(text):
-		return nil, malformed("the line has more than one JSON value")
+		return nil, false, malformed("the line has more than one JSON value")
 	}
-	return nil, malformed("%v", err)
+	return nil, false, malformed("%v", err)
 }
 
-func (w *writer) fill(r *kgo.Record, object document.Value) (err error) {
-	l := line{key: linePart{Part: serde.Key}, value: linePart{Part: serde.Value}}
+func (w *writer) fill(r *kgo.Record, l *line, object document.Value) (err error) {
 	if err := l.read(object, r); err != nil {
 		return err
 	}

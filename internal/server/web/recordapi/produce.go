@@ -38,6 +38,7 @@ func (c *call) produce() error {
 	if err != nil {
 		return err
 	}
+	defer w.guard.close()
 	expect, err := w.parseCondition()
 	if err != nil {
 		return err
@@ -196,7 +197,15 @@ func (w *writer) produceLinesAt(expect int64) error {
 	if err := w.hold.Grow(outcomeBytes * len(items)); err != nil {
 		return err
 	}
+	w.judge(items)
+	if err := firstFailure(w.guard.release()); err != nil {
+		return err
+	}
 	if err := w.appendAt(expect, items); err != nil {
+		return err
+	}
+	w.verifyAges(items)
+	if err := firstFailure(items); err != nil {
 		return err
 	}
 	var body []byte
@@ -205,6 +214,15 @@ func (w *writer) produceLinesAt(expect int64) error {
 	}
 	w.setETag(expect + int64(len(items)))
 	w.send(linesType, body)
+	return nil
+}
+
+func firstFailure(items []*item) error {
+	for _, it := range items {
+		if it.err != nil {
+			return ofRecord(it.number, it.err)
+		}
+	}
 	return nil
 }
 

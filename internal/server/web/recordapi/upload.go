@@ -46,7 +46,7 @@ func (w *writer) readItem(in *lineReader, shared *memory.Hold) *item {
 	case err != nil:
 		it.err = refuse(http.StatusServiceUnavailable, "the body was read only up to this record: %v", err)
 	default:
-		it.record, it.err = w.parseLine(text)
+		it.record, it.ofPage, it.err = w.parseLine(text)
 	}
 	r := it.record
 	if it.err == nil {
@@ -137,25 +137,18 @@ func (w *writer) upload() error {
 func (w *writer) writeItems(items <-chan *item, resume chan<- struct{}, out *outcomes) bool {
 	var impatient <-chan time.Time
 	for {
-		var batch []*item
 		select {
 		case it, more := <-items:
 			if !more {
 				return true
 			}
-			for n := len(items); it != nil; n, it = n-1, <-items {
-				batch = append(batch, it)
-				if n == 0 {
-					break
-				}
-			}
-			if it == nil {
-				resume <- struct{}{}
-			}
+			w.judge(takeArrived(it, items, resume))
+			w.awaitLines(items, resume)
 		case <-impatient:
 			out.streaming = true
 		}
-		healthy := len(batch) == 0 || w.write(batch)
+		batch := w.guard.release()
+		healthy := w.writeGuarded(batch)
 		for _, it := range batch {
 			out.add(it)
 			it.hold.Release()
@@ -180,6 +173,33 @@ func (w *writer) writeItems(items <-chan *item, resume chan<- struct{}, out *out
 			impatient = time.After(sizedPatience)
 		case impatient == nil:
 			impatient = time.After(chunkedPatience)
+		}
+	}
+}
+
+// takeArrived returns an item that was received, and those that have arrived with it.
+func takeArrived(it *item, items <-chan *item, resume chan<- struct{}) (batch []*item) {
+	for n := len(items); it != nil; n, it = n-1, <-items {
+		batch = append(batch, it)
+		if n == 0 {
+			return batch
+		}
+	}
+	resume <- struct{}{}
+	return batch
+}
+
+// awaitLines receives items for as long as the guard needs them to judge earlier ones, and the client sends them.
+func (w *writer) awaitLines(items <-chan *item, resume chan<- struct{}) {
+	for began := time.Now(); w.guard.awaitsLines() && time.Since(began) < undecidedTime; {
+		select {
+		case it, more := <-items:
+			if !more {
+				return
+			}
+			w.judge(takeArrived(it, items, resume))
+		case <-time.After(undecidedPatience):
+			return
 		}
 	}
 }

@@ -44,7 +44,8 @@ type writer struct {
 	key       []byte
 	headers   []kgo.RecordHeader
 	// hold is charged for the record that is being read.
-	hold *memory.Hold
+	hold  *memory.Hold
+	guard copyGuard
 }
 
 // item is a record of the request. Its outcome is err, or else the record's partition and offset.
@@ -54,7 +55,12 @@ type item struct {
 	err    error
 	// hold covers a line of an upload until its outcome is known.
 	hold memory.Hold
+	// ofPage is set if the line has an offset. newBatch means that it must not share a batch with earlier ones.
+	ofPage, newBatch bool
 }
+
+// isCopy reports whether the item is a valid line with an offset and a timestamp.
+func (it *item) isCopy() bool { return it.err == nil && it.ofPage && !it.record.Timestamp.IsZero() }
 
 func (it *item) size() int {
 	if it.record == nil {
