@@ -184,7 +184,9 @@ func (c backlogCase) check(t *testing.T) {
 func (c backlogCase) share(t *testing.T, seed uint64) float64 {
 	p := DefaultPlan()
 	p.Seed = seed
-	p.Hardware, p.RoundTrip, p.Consumers = sim.Hardware{Profile: c.profile}, 200*time.Microsecond, 0
+	// The network has no limit that matters, because its sharing shifts the arrivals, and with them the volume's share.
+	p.Hardware = sim.Hardware{Profile: c.profile, Network: 100e9}
+	p.RoundTrip, p.Consumers = 200*time.Microsecond, 0
 	p.Batch, p.Rate = p.Record, 100*p.Record
 	limits, _ := p.Hardware.Resolve()
 	length := min(2*time.Second, time.Duration(500e6*int64(time.Second)/limits.Bandwidth))
