@@ -22,7 +22,7 @@ HOME = "README.md"
 INDEX = "docs/README.md"
 DECISIONS = "docs/decisions/"
 # A search ranks these lower than the pages for tasks.
-BACKGROUND = (DECISIONS, "docs/internals/", "CHANGELOG.md")
+BACKGROUND = (DECISIONS, "docs/internals/", "docs/releases/", "CHANGELOG.md")
 # It ranks these higher, because they answer the first questions of a newcomer.
 BASICS = ("docs/concepts.md", "docs/scaling.md")
 
