@@ -53,7 +53,7 @@ func (c WithinLimits) apply(i *Image) Result {
 	}
 	after, result := Apply(i, i.Index, c.Command)
 	if result.Error == wire.ErrNone && result.Topic != nil {
-		if why := c.Defaults.newViolation(i, after, result.Topic); why != "" {
+		if why := newViolation(c.Defaults, i, after, result.Topic); why != "" {
 			return policyViolation(result.Topic, why)
 		}
 	}
@@ -79,7 +79,9 @@ func (i *Image) CheckMoveLimits(m Reassignment) Result {
 
 // newViolation returns which limit a change of a topic breaks, or "". What the topic broke before does not count, so
 // that it keeps working, can be corrected in steps, and can return after a deletion.
-func (d TopicDefaults) newViolation(before, after *Image, t *Topic) string {
+//
+// As a method of TopicDefaults it would let every command's package reach Image, and compile its generic methods again.
+func newViolation(d TopicDefaults, before, after *Image, t *Topic) string {
 	n := after.NamespaceOf(t.Name)
 	if n == nil {
 		return ""
