@@ -163,6 +163,7 @@ func TestRecoverReportsLostReassignment(t *testing.T) {
 	one, two := "--brokers="+at[3], "--brokers="+at[4]
 	// With this many partitions, the shard that t-0 leaves keeps others.
 	succeed("topic", "create", "t", "--partitions", "96", "--replication-factor", "3", "--if-not-exists", one)
+	succeed("produce", "t", "--partition", "0", "old", one)
 	succeed("cluster", "health", "--wait", one)
 	kill(nodes[0])
 	succeed("move", "start", "t:0", "--to", "3", "--exactly", "--wait", two)
@@ -196,6 +197,14 @@ func TestRecoverReportsLostReassignment(t *testing.T) {
 	if strings.Contains(r.out, "is the leader") || strings.Contains(r.out, "start") {
 		t.Errorf("move explain: got %q, want neither a leader nor brokers to start", r.out)
 	}
+	r = millrace("", "cluster", "health", one)
+	if !strings.Contains(r.out, "start it with an empty data directory") || strings.Contains(r.out, "broker replace") {
+		t.Errorf("health: got %q, want an empty start of broker 3, whose disk is already declared lost", r.out)
+	}
+	eventually(t, "the restore of t-0 names another topic as the remedy", func() bool {
+		r = millrace("", "recover", "copies", "restore", "--topic", "t", one)
+		return r.code == cli.ExitRefused && strings.Contains(r.err, "t-0 is lost") && strings.Contains(r.err, "--whole")
+	})
 }
 
 // TestRecoveryWaitsForEveryAbsentBroker has a partition on brokers 1 and 2. The recovered metadata cannot show that it

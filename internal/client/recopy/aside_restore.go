@@ -117,7 +117,25 @@ func (x *asideRestore) checkDestinations(ctx context.Context, copies []AsideCopy
 		case int(c.Partition) >= len(t.Partitions):
 			return refusef("add it with `millrace topic alter`", "topic %s has no partition %d", name, c.Partition)
 		}
+		if x.into[name] == nil {
+			if err := x.refuseLost(ctx, name); err != nil {
+				return err
+			}
+		}
 		x.destination(ctx, name)
+	}
+	return nil
+}
+
+// refuseLost fails if a topic has a partition that will never have a leader again.
+func (x *asideRestore) refuseLost(ctx context.Context, topic string) error {
+	// Without a verdict, the restore itself finds a missing leader.
+	found, _ := x.Verdicts(ctx, adminapi.VerdictRequest{Topics: map[string][]int32{topic: nil}})
+	for _, v := range found.Verdicts {
+		if v.State == adminapi.StateLost {
+			return refusef("create a topic with enough partitions, restore with `--to TOPIC --whole`, and delete this one",
+				"partition %s is lost, and takes no writes: %s", v.Partitions[0], v.Cause)
+		}
 	}
 	return nil
 }

@@ -116,6 +116,9 @@ func (s *Service) checkReplication(image *catalog.Image, current bool) *health.C
 			state.Unjoined = &u
 		}
 		h.AddBroker(r.Node, state)
+		if image.DeclaredLost(r.Directory) {
+			adviseEmptyStart(h.Problems, r.Node)
+		}
 		if image.HasDocument(store.DemotionKey(r)) {
 			h.Brokers[len(h.Brokers)-1].Demoted = "operator"
 		}
@@ -146,6 +149,16 @@ func (s *Service) checkReplication(image *catalog.Image, current bool) *health.C
 		}
 	}
 	return h
+}
+
+// adviseEmptyStart corrects the problem of a broker that is down, and whose directory the cluster no longer accepts.
+func adviseEmptyStart(problems []Problem, node int32) {
+	for i := range problems {
+		if p := &problems[i]; health.BrokerDown.Is(*p) && *p.Subject.Broker == node {
+			p.Cause = "its disk was declared lost, and it has not returned with a new one"
+			p.Action = "start it with an empty data directory; if it will not return, decommission it (docs/scaling.md)"
+		}
+	}
 }
 
 func stateForCheck(s store.BrokerState) health.BrokerState {

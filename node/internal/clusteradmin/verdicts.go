@@ -139,6 +139,7 @@ func (s *Service) explainOffline(h *health.Check, image *catalog.Image) {
 		return
 	}
 	verdicts := s.broker.Store.Verdicts(image, nil, verdictTimeout)
+	h.Warnings = withoutLostMoves(h.Warnings, lostMoves(image, verdicts))
 	var explained []Problem
 	for state := recovery.Resuming; state <= recovery.Lost; state++ {
 		explained = append(explained, offlineProblem(image, verdicts, state)...)
@@ -146,6 +147,37 @@ func (s *Service) explainOffline(h *health.Check, image *catalog.Image) {
 	if countOffline(explained) >= countOffline(h.Problems) {
 		h.Problems = slices.Insert(slices.DeleteFunc(h.Problems, health.Offline.Is), first, explained...)
 	}
+}
+
+// lostMoves returns the names of the lost partitions that have a reassignment. It is read by key only.
+func lostMoves(image *catalog.Image, verdicts []store.Judged) map[string]bool {
+	lost := map[string]bool{}
+	for _, j := range verdicts {
+		for _, id := range j.Partitions {
+			if _, moving := image.Moves.Get(id); moving && j.State == recovery.Lost {
+				lost[core.PartitionName(image, id)] = true
+			}
+		}
+	}
+	return lost
+}
+
+// withoutLostMoves takes lost partitions out of the warnings of stalled reassignments, whose advice cannot help them. A
+// warning has only a count and examples, so it stays if its unnamed partitions may be others.
+func withoutLostMoves(warnings []Problem, lost map[string]bool) (kept []Problem) {
+	for _, p := range warnings {
+		if health.ReassignmentStalled.Is(p) && len(p.Examples) > 0 {
+			others := slices.DeleteFunc(slices.Clone(p.Examples), func(name string) bool { return lost[name] })
+			if len(others) == 0 && p.Partitions <= len(lost) {
+				continue
+			}
+			if len(others) > 0 {
+				p.Partitions, p.Examples = p.Partitions-len(p.Examples)+len(others), others
+			}
+		}
+		kept = append(kept, p)
+	}
+	return kept
 }
 
 // incompletePartitions reports those that this broker leads, but may be unable to repair while a member is down. Their

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -136,15 +137,35 @@ func offlineBefore(ctx context.Context, k admin.Client, asked adminapi.RecoveryR
 	return k.OtherOffline(ctx, preview)
 }
 
-// otherOffline returns the partitions that lack a leader and are not in the report. With wait, they get until the timeout to resume.
+// otherOffline returns the partitions that lack a leader and are not in the report. With wait, they get until the
+// timeout to resume, and those that turn out to be lost meanwhile are added to the report instead.
 func otherOffline(ctx context.Context, k admin.Client, report *adminapi.RecoveryResult, wait bool) ([]health.Problem, error) {
 	offline, err := k.OtherOffline(ctx, report)
 	for wait && len(offline) > 0 && ctxtime.Sleep(ctx, offlinePoll) == nil {
+		if preview, err := k.Recover(ctx, adminapi.RecoveryRequest{}); err == nil {
+			addLost(report, preview)
+		}
 		if current, err := k.OtherOffline(ctx, report); err == nil {
 			offline = current
 		}
 	}
 	return offline, err
+}
+
+// addLost adds the partitions of a later preview that have no replica left, unless the report names them already.
+func addLost(report, preview *adminapi.RecoveryResult) {
+	named := map[string]bool{}
+	for _, at := range report.Shards {
+		for _, name := range at.Partitions {
+			named[name] = true
+		}
+	}
+	for _, at := range preview.Shards {
+		at.Partitions = slices.DeleteFunc(at.Partitions, func(name string) bool { return named[name] })
+		if at.Best < 0 && len(at.WaitsFor) == 0 && len(at.Partitions) > 0 {
+			report.Shards = append(report.Shards, at)
+		}
+	}
 }
 
 // recoveryReport is the output of `recover partitions`.
@@ -159,7 +180,7 @@ type recoveryReport struct {
 	Unproven []adminapi.Verdict `json:"unproven,omitempty"`
 }
 
-// addVerdicts adds what the lost disks mean for partitions with a quorum. Older releases cannot tell.
+// addVerdicts adds what the lost disks mean for partitions with a quorum.
 func (r *recoveryReport) addVerdicts(ctx context.Context, k admin.Client, lost []int32) {
 	if len(lost) == 0 {
 		return
