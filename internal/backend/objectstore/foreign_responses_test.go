@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/storage/bucketio"
 	"millrace/node/host"
 )
 
@@ -76,7 +77,7 @@ func TestIncompleteListingsFail(t *testing.T) {
 		"",
 		"<Error><Code>InternalError</Code></Error>",
 		"<ListAllMyBucketsResult><Buckets/></ListAllMyBucketsResult>",
-		"<ListBucketResult/>",
+		"<ListBucketResult>",
 		start,
 		start + "<Contents><Key>prefix/a</Key><Size>1</Size></Contents>",
 		start + "<Contents><Key>prefix/a</Key></Contents>" + end,
@@ -86,6 +87,17 @@ func TestIncompleteListingsFail(t *testing.T) {
 			if got, err := b.List("", "", deadline); err == nil {
 				t.Errorf("%T, %q: got %v, want an error", b, body, got)
 			}
+		}
+	}
+}
+
+func TestS3ListingNeedsNoIsTruncatedOnItsLastPage(t *testing.T) {
+	for rows, want := range map[string]int{"": 0, "<Contents><Key>prefix/a</Key><Size>1</Size></Contents>": 1} {
+		b := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprintf(w, `<?xml version="1.0"?><ListBucketResult>%s</ListBucketResult>`, rows)
+		}).(*s3Bucket)
+		if page, err := b.ListPage(bucketio.Query{}, deadline); err != nil || len(page.Objects) != want {
+			t.Errorf("%q: got %+v and %v, want %d objects", rows, page, err, want)
 		}
 	}
 }

@@ -104,6 +104,9 @@ func (b *s3Bucket) do(action string, deadline host.Instant, request func(context
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return fmt.Errorf("the object store is unreachable: %w", failed.Err)
 	}
+	if errors.Is(err, errIncompleteListing) {
+		return errIncompleteListing
+	}
 	if errors.Is(err, errForeignResponse) {
 		return errForeignResponse
 	}
@@ -171,9 +174,6 @@ func (b *s3Bucket) ListPage(q bucketio.Query, deadline host.Instant) (bucketio.P
 	if err != nil {
 		return bucketio.Page{}, err
 	}
-	if a.IsTruncated == nil { // the SDK accepts any XML, such as a proxy's page, and an empty body
-		return bucketio.Page{}, errIncompleteListing
-	}
 	var objects []host.Object
 	for _, o := range a.Contents {
 		if o.Key == nil || o.Size == nil {
@@ -186,7 +186,12 @@ func (b *s3Bucket) ListPage(q bucketio.Query, deadline host.Instant) (bucketio.P
 		}
 		objects = append(objects, host.Object{Name: *o.Key, Size: *o.Size})
 	}
-	return newPage(b.prefix, objects, *a.IsTruncated, aws.ToString(a.NextContinuationToken))
+	token := aws.ToString(a.NextContinuationToken)
+	truncated := token != ""
+	if a.IsTruncated != nil { // some stores omit it on the last page
+		truncated = *a.IsTruncated
+	}
+	return newPage(b.prefix, objects, truncated, token)
 }
 
 func (b *s3Bucket) Delete(name string, deadline host.Instant) error {

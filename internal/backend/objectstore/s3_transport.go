@@ -3,9 +3,13 @@
 package objectstore
 
 import (
+	"bytes"
 	"context"
+	"encoding/xml"
+	"io"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -34,11 +38,41 @@ func (c progressClient) Do(r *http.Request) (*http.Response, error) {
 		return response, err
 	}
 	response.Body = withProgress(r.Context(), response.Body)
-	if err := checkOrigin(r.Method, response); err != nil {
+	err = checkOrigin(r.Method, response)
+	if err == nil && response.StatusCode/100 == 2 && r.URL.Query().Has("list-type") {
+		err = checkListingRoot(response)
+	}
+	if err != nil {
 		response.Body.Close()
 		return nil, err
 	}
 	return response, nil
+}
+
+// maxListingProlog limits the bytes before the end of a listing's first tag.
+const maxListingProlog = 4 << 10
+
+// checkListingRoot fails unless a response begins like a listing, and leaves its body to be read. The SDK takes any
+// XML for an empty listing, such as a proxy's page, and an empty body too.
+func checkListingRoot(r *http.Response) error {
+	var begun bytes.Buffer
+	decoder := xml.NewDecoder(io.TeeReader(io.LimitReader(r.Body, maxListingProlog), &begun))
+	for token, err := decoder.Token(); err == nil; token, err = decoder.Token() {
+		root, ok := token.(xml.StartElement)
+		if !ok {
+			continue
+		}
+		// S3 calls it ListBucketResult, and some stores name it after the request.
+		if name := root.Name.Local; !strings.HasPrefix(name, "ListBucket") && !strings.HasPrefix(name, "ListObjects") {
+			break
+		}
+		r.Body = struct {
+			io.Reader
+			io.Closer
+		}{io.MultiReader(&begun, r.Body), r.Body}
+		return nil
+	}
+	return errIncompleteListing
 }
 
 // signPortably keeps the SDK's additions out of the signature. Google Cloud Storage and some proxies change
