@@ -4,12 +4,17 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/bits"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/api/adminapi"
 )
+
+// batchedBytes is how much of a copy, over all partitions, a writer is assumed to send at a time, with one batch for
+// each partition.
+const batchedBytes = 64 << 10
 
 // Ages follows the records of a copy in their order, and finds the expired ones that retention would delete at once.
 //
@@ -22,14 +27,24 @@ type Ages struct {
 	tails    map[int32]*tail
 	// waiting counts the tails with waiting records.
 	waiting int
+	// placed is the recordSize of the records so far.
+	placed int64
 }
 
 // tail is the end of a partition, after the records so far.
 type tail struct {
 	state tailState
+	// keeper is the newest timestamp that the partition of a keptTail is known to have.
+	keeper int64
 	// filling is set while records join the segment of the first expired one. room is what that has left.
 	filling bool
 	room    adminapi.SegmentRoom
+	// memory is what is left of maxBytes.
+	memory int64
+	// count, oldest and newest describe the records that have joined, and so limit the deltas in their batches.
+	count, oldest, newest int64
+	// batchEnd is the value of placed at which the next batch begins.
+	batchEnd int64
 }
 
 type tailState uint8
@@ -40,7 +55,7 @@ const (
 	waitingTail
 	// lostTail has expired records that were given up, and no unexpired one.
 	lostTail
-	// keptTail has an unexpired record, so whatever follows stays.
+	// keptTail has an unexpired record, so whatever follows stays until that expires.
 	keptTail
 )
 
@@ -50,7 +65,7 @@ type Step struct {
 	Partition int32
 	// Waits is set for an expired record that needs an unexpired one to follow.
 	Waits bool
-	// Lost means that the waiting records of its partition would be deleted at once, and so would the record itself if
+	// Lost means that the waiting records of its partition may be deleted at once, and so may the record itself if
 	// it has expired.
 	Lost bool
 	// NewBatch means that the record must not share a batch with earlier ones. A broker rolls before a batch whose last
@@ -85,12 +100,16 @@ func (a *Ages) add(ctx context.Context, r *kgo.Record) (step Step, err error) {
 		return step, err
 	}
 	t := a.tailOf(step.Partition)
+	if expired && t.state == keptTail && !a.isKept(t) {
+		*t = tail{}
+	}
 	if t.state == unknownTail && expired {
 		if err := a.begin(ctx, t, step.Partition, millis); err != nil {
 			return step, err
 		}
 	}
-	if t.filling && !t.take(r, millis) {
+	a.placed += int64(recordSize(r))
+	if t.filling && !t.take(r, millis, a.placed) {
 		t.filling = false
 		step.NewBatch, step.Lost = t.state == keptTail, t.state == waitingTail
 		if step.Lost {
@@ -101,10 +120,19 @@ func (a *Ages) add(ctx context.Context, r *kgo.Record) (step Step, err error) {
 	case expired:
 		step.Waits, step.Lost = t.state == waitingTail, t.state == lostTail
 	case millis >= 0: // a record without a timestamp does not count in the age of a segment
-		a.setState(t, keptTail)
+		a.keep(t, millis)
 	}
 	return step, nil
 }
+
+// keep notes an unexpired record of a partition.
+func (a *Ages) keep(t *tail, millis int64) {
+	t.keeper = max(t.keeper, millis)
+	a.setState(t, keptTail)
+}
+
+// isKept reports whether a partition is known to have a record that is still unexpired.
+func (a *Ages) isKept(t *tail) bool { return t.state == keptTail && t.keeper >= a.cutoffMillis.Load() }
 
 // place returns the partition of a record, or -1. It sends records without a key to a single partition if they have
 // expired, or may be needed to keep such records, since a producer would scatter them.
@@ -122,7 +150,7 @@ func (a *Ages) place(ctx context.Context, r *kgo.Record, expired bool) (int32, e
 		return hashKey(r.Key, topic.partitions), nil
 	}
 	t := a.tailOf(topic.home)
-	needed := t.state != keptTail && !r.Timestamp.IsZero()
+	needed := !a.isKept(t) && !r.Timestamp.IsZero()
 	if expired || needed || t.filling {
 		r.Partition = topic.home
 	}
@@ -156,30 +184,52 @@ func (a *Ages) setState(t *tail, state tailState) {
 	t.state = state
 }
 
-// begin looks at a partition whose first record of the copy has expired.
+// begin looks at a partition that gets an expired record, and is not known to have an unexpired one.
 func (a *Ages) begin(ctx context.Context, t *tail, partition int32, millis int64) error {
-	kept, err := a.hasUnexpired(ctx, partition)
+	keeper, err := a.findUnexpired(ctx, partition)
 	if err != nil {
 		return err
 	}
-	if kept {
-		a.setState(t, keptTail)
+	if keeper >= 0 {
+		a.keep(t, keeper)
 		return nil
 	}
 	if t.room, err = a.room(ctx, partition, millis); err != nil {
 		return err
 	}
-	t.room.Bytes, t.filling = min(t.room.Bytes, a.maxBytes)-batchHeaderSize, true
+	t.filling, t.memory, t.oldest, t.newest = true, a.maxBytes, millis, millis
 	a.setState(t, waitingTail)
 	return nil
 }
 
 // take reports whether a record fits the segment, and deducts it from the room.
-func (t *tail) take(r *kgo.Record, millis int64) bool {
-	size := int64(recordSize(r))
-	t.room.Bytes -= size + min(size/16, batchHeaderSize) // large records have a batch each
-	return t.room.Bytes >= 0 && millis <= t.room.MaxTimestamp
+func (t *tail) take(r *kgo.Record, millis, placed int64) bool {
+	t.oldest, t.newest = min(t.oldest, millis), max(t.newest, millis)
+	size := encodedSize(r, t.newest-t.oldest, t.count)
+	t.count++
+	headers := min(size/16, batchHeaderSize) // the topic may allow only small batches
+	if placed >= t.batchEnd {
+		headers, t.batchEnd = batchHeaderSize, placed+batchedBytes
+	}
+	t.room.Bytes -= size + headers
+	t.memory -= int64(recordSize(r))
+	return t.room.Bytes >= 0 && t.memory >= 0 && millis <= t.room.MaxTimestamp
 }
+
+// encodedSize is the size of a record in a batch, with some distance from the batch's first timestamp and offset.
+func encodedSize(r *kgo.Record, timestampDelta, offsetDelta int64) int64 {
+	const attributesSize = 1
+	field := func(length int) int64 { return varintSize(int64(length)) + int64(length) }
+	size := attributesSize + varintSize(timestampDelta) + varintSize(offsetDelta)
+	size += field(len(r.Key)) + field(len(r.Value)) + varintSize(int64(len(r.Headers)))
+	for _, h := range r.Headers {
+		size += field(len(h.Key)) + field(len(h.Value))
+	}
+	return varintSize(size) + size
+}
+
+// varintSize is the size of a number that is not negative, in zigzag encoding.
+func varintSize(n int64) int64 { return int64(bits.Len64(uint64(n))/7 + 1) }
 
 // IsWaiting reports whether records of any partition wait. They would be lost if the copy ended here.
 func (a *Ages) IsWaiting() bool { return a.waiting > 0 }

@@ -167,6 +167,9 @@ func (c *rangeCopy) writeNow(ctx context.Context, writer *kgo.Client, records []
 	if len(copies) == 0 {
 		return nil
 	}
+	if err := c.recheckAges(ctx, copies, time.Now()); err != nil {
+		return err
+	}
 	c.Records += int64(len(copies))
 	return c.transact(ctx, writer, copies, former[len(former)-1]+1, func() error {
 		c.noteAges(copies)

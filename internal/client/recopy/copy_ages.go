@@ -2,7 +2,9 @@ package recopy
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -18,6 +20,9 @@ type sharedSegment struct {
 	held []*kgo.Record
 	// lost means that the plan has found records that retention deletes at once, which the operator has accepted.
 	lost bool
+	// relies means that the plan has found expired records. writing then follows the records again as they are written.
+	relies  bool
+	writing *Ages
 }
 
 // checkAge takes the next record that the plan will produce, and its offset at the source.
@@ -31,6 +36,7 @@ func (c *rangeCopy) checkAge(ctx context.Context, produced *kgo.Record, offset i
 		c.shared.end = offset + 1
 	}
 	c.shared.lost = c.shared.lost || step.Lost
+	c.shared.relies = c.shared.relies || ages.HasExpired(produced.Timestamp)
 	if ages.IsNear(produced.Timestamp) {
 		addOnce(&report.Warnings, "%s", ages.Warning())
 	}
@@ -82,8 +88,34 @@ func (c *rangeCopy) writeHeld(ctx context.Context, writer *kgo.Client) error {
 	return c.writeNow(ctx, writer, held)
 }
 
+// recheckAges fails if the records of a transaction are no longer kept as planned, because the unexpired ones have
+// expired since. The next run then plans anew, and asks for consent if it must.
+func (c *rangeCopy) recheckAges(ctx context.Context, records []*kgo.Record, now time.Time) error {
+	c.into.ages.Advance(now)
+	if c.shared.lost || !c.shared.relies {
+		return nil
+	}
+	if c.shared.writing == nil {
+		c.shared.writing = c.into.ages.NewAges()
+	}
+	ages, lost := c.shared.writing, false
+	for _, r := range records {
+		step, err := ages.Add(ctx, r)
+		if err != nil {
+			return err
+		}
+		lost = lost || step.Lost
+	}
+	if lost || ages.IsWaiting() {
+		return fmt.Errorf("the plan for partition %d is out of date, so run the command again: %s",
+			c.Partition, ages.Risk())
+	}
+	return nil
+}
+
 // noteAges passes produced records to the check that follows the copy, unless their loss was accepted.
 func (c *rangeCopy) noteAges(records []*kgo.Record) {
+	c.into.ages.noteNewest(records)
 	if c.shared.lost {
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
@@ -116,6 +117,73 @@ func TestExpiredRecordsStayWithAnUnexpiredOne(t *testing.T) {
 			t.Errorf("%s=%s with the ages %v: got %q, %d shared records and %v; want %q and %d",
 				c.config, c.value, c.ages, got, shared, err, c.want, c.shared)
 		}
+	}
+}
+
+func TestSmallRecordsFillTheirSegment(t *testing.T) {
+	// In batches, a record with ten bytes takes 17 to 19, so a segment holds about 57,000.
+	for count, wantLost := range map[int]bool{50_000: false, 62_000: true} {
+		p := policyWith("", "")
+		e, old := NewExpiry(admin.Client{}, p, expiryNow), expiryNow.Add(-31*day)
+		q := adminapi.SegmentRoomRequest{Topic: p.Topic, Timestamp: old.UnixMilli()}
+		e.rooms[q] = p.emptyPartitionRoom(q.Timestamp)
+		ages, lost := e.NewAges(), false
+		for range count {
+			step, err := ages.Add(t.Context(), &kgo.Record{Value: make([]byte, 10), Timestamp: old})
+			if err != nil {
+				t.Fatal(err)
+			}
+			lost = lost || step.Lost
+		}
+		if lost != wantLost {
+			t.Errorf("%d records: got a loss: %v, want %v", count, lost, wantLost)
+		}
+	}
+}
+
+func TestEncodedSize(t *testing.T) {
+	for _, n := range []int{0, 1, 50, 63, 64, 8191, 8192, 1 << 20} {
+		data := make([]byte, n)
+		encoded := kmsg.Record{TimestampDelta64: int64(n), OffsetDelta: int32(n), Value: data,
+			Headers: []kmsg.Header{{Key: "k", Value: data}}}
+		encoded.Length = int32(len(encoded.AppendTo(nil)) - 1)
+		r := &kgo.Record{Value: data, Headers: []kgo.RecordHeader{{Key: "k", Value: data}}}
+		if got, want := encodedSize(r, int64(n), int64(n)), len(encoded.AppendTo(nil)); got != int64(want) {
+			t.Errorf("with fields of %d: got %d bytes, want %d", n, got, want)
+		}
+	}
+}
+
+func TestRestoreStopsOnceItsUnexpiredRecordHasExpired(t *testing.T) {
+	p := policyWith("", "")
+	records := []*kgo.Record{{Timestamp: expiryNow.Add(-31 * day)}, {Timestamp: expiryNow.Add(-28 * day)}}
+	for later, wantStop := range map[time.Duration]bool{day: false, 3 * day: true} {
+		e, old := NewExpiry(admin.Client{}, p, expiryNow), records[0].Timestamp.UnixMilli()
+		q := adminapi.SegmentRoomRequest{Topic: p.Topic, Timestamp: old}
+		e.rooms[q] = p.emptyPartitionRoom(old)
+		var report Report
+		c := rangeCopy{into: &destination{ages: e.NewAges()}}
+		for offset, r := range records {
+			if err := c.checkAge(t.Context(), r, int64(offset), &report); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.finishAges(&report)
+		e.Advance(expiryNow.Add(later))
+		e.rooms[q] = p.emptyPartitionRoom(old)
+		if err := c.recheckAges(t.Context(), records, expiryNow.Add(later)); (err != nil) != wantStop {
+			t.Errorf("%v after the plan: got %v, want a failure: %v", later, err, wantStop)
+		}
+	}
+}
+
+func TestEarlierRangeKeepsTheRecordsOfALaterOne(t *testing.T) {
+	into := &destination{ages: NewExpiry(admin.Client{}, policyWith("", ""), expiryNow).NewAges()}
+	earlier, later := rangeCopy{into: into}, rangeCopy{into: into, shared: sharedSegment{relies: true}}
+	earlier.noteAges([]*kgo.Record{{Timestamp: expiryNow}})
+	expired := []*kgo.Record{{Timestamp: expiryNow.Add(-40 * day)}}
+	if err := later.recheckAges(t.Context(), expired, expiryNow); err != nil {
+		t.Errorf("got %v, want no failure", err)
 	}
 }
 

@@ -95,6 +95,8 @@ func (c *ageCheck) add(ctx context.Context, line int, r *kgo.Record) (newBatch b
 		return false, c.refuse(line)
 	case step.Waits && !waited:
 		c.firstWaiting[step.Partition] = line
+	case waited && !c.ages.IsWaitingIn(step.Partition):
+		delete(c.firstWaiting, step.Partition)
 	}
 	return step.NewBatch, nil
 }
@@ -125,8 +127,11 @@ func (o *produceOptions) eachKeptLine(ctx context.Context, input *recordInput, u
 	h := &heldLines{check: o.expiry.newCheck(), checked: o.text, use: use, stopNote: func() bool { return false }}
 	err := o.eachLine(ctx, input, func(l *inputLine) error { return h.add(ctx, l) })
 	h.stopNote()
-	if err != nil || len(h.lines) == 0 {
+	if err != nil || !h.check.isWaiting() {
 		return err
+	}
+	if h.checked {
+		return fmt.Errorf("records have expired since the file was checked: %s", o.expiry.Risk())
 	}
 	return use(&inputLine{number: h.lines[0].number, err: h.check.end()})
 }
@@ -144,6 +149,9 @@ type heldLines struct {
 func (h *heldLines) add(ctx context.Context, l *inputLine) error {
 	if l.err != nil && !l.unread && len(h.lines) > 0 {
 		l.err = fmt.Errorf("%w; line %d is invalid: %w", h.check.end(), l.number, l.err)
+	}
+	if l.opensChunk {
+		h.check.guard.Advance(time.Now())
 	}
 	if l.record != nil {
 		l.newBatch, l.err = h.check.add(ctx, l.number, l.record)

@@ -98,6 +98,8 @@ func (w *writer) judge(items []*item) {
 	var failure error
 	if g.ages == nil {
 		failure = w.beginGuard()
+	} else {
+		g.ages.Advance(time.Now())
 	}
 	if g.newer != nil && g.failure == nil {
 		g.failure = w.readKeys(items)
@@ -237,6 +239,17 @@ func (w *writer) writeGuarded(items []*item) (healthy bool) {
 	}
 	w.verifyAges(items)
 	return true
+}
+
+// verifyUpload fails if retention has deleted an expired line while the upload went on.
+func (w *writer) verifyUpload() error {
+	if w.guard.ages == nil {
+		return nil
+	}
+	if err := w.guard.ages.VerifyAgain(w.Context()); err != nil {
+		return refuse(http.StatusConflict, "%v", err)
+	}
+	return nil
 }
 
 // verifyAges fails the expired items of a page that were written, if retention has already deleted one.

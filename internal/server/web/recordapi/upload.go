@@ -129,7 +129,11 @@ func (w *writer) upload() error {
 		}
 		out.add(&item{number: out.last + 1, err: refuse(status, "%s; nothing from this line on was written", cause)})
 	}
-	out.finish(complete && !out.cutOff)
+	bodyRead := complete && !out.cutOff
+	if err := w.verifyUpload(); err != nil {
+		out.add(&item{number: out.last + 1, err: err})
+	}
+	out.finish(bodyRead)
 	return nil
 }
 
