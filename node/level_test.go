@@ -52,7 +52,7 @@ func TestAnUpgradeIsFinishedOnce(t *testing.T) {
 	if at := finalizedLevel(t, first); at != level.Oldest {
 		t.Fatalf("a cluster with an older program begins at level %d", at)
 	}
-	if why := finish(t, first, level.Newest); !strings.Contains(why, "Broker 3 only supports versions 1-12") {
+	if why := finish(t, first, level.Newest); !strings.Contains(why, "Broker 3 only supports versions 1-13") {
 		t.Errorf("with an older program: %q", why)
 	}
 	if why := finish(t, first, level.Newest+1); !strings.Contains(why, "only supports versions 1-") {
