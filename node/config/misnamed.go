@@ -37,6 +37,9 @@ func changesNothing(name, value string, properties map[string]string) bool {
 	if k := cmp.Or(TopicKey(name), GroupKey(name)); k != nil {
 		return k.inherits(value, properties)
 	}
+	if BrokerKey("log."+name) != nil {
+		return brokerHas("log."+name, value, properties)
+	}
 	if meant := misspelled(name); meant != "" {
 		return brokerHas(meant, value, properties)
 	}
@@ -125,6 +128,9 @@ func adviseOnName(name string) string {
 	}
 	if k := nearRemovalKey(name, brokerKeys, typo+len(name)/8); k != nil {
 		return "did you mean " + k.Name + "?"
+	}
+	if concernsRetention(name) && BrokerKey("log."+name) != nil {
+		return "did you mean log." + name + "?"
 	}
 	if concernsRetention(name) {
 		return "retention is set by log.retention.ms, log.retention.bytes and offsets.retention.minutes"
