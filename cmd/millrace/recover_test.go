@@ -197,7 +197,7 @@ func TestRecoverReportsLostReassignment(t *testing.T) {
 	if strings.Contains(r.out, "is the leader") || strings.Contains(r.out, "start") {
 		t.Errorf("move explain: got %q, want neither a leader nor brokers to start", r.out)
 	}
-	r = millrace("", "cluster", "health", one)
+	r = millrace("", "cluster", "health", "--json", one)
 	if !strings.Contains(r.out, "start it with an empty data directory") || strings.Contains(r.out, "broker replace") {
 		t.Errorf("health: got %q, want an empty start of broker 3, whose disk is already declared lost", r.out)
 	}

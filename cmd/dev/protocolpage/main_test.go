@@ -30,7 +30,7 @@ func TestEveryServedAPIHasANote(t *testing.T) {
 }
 
 func TestLevelTable(t *testing.T) {
-	if got, want := levelTable(), "needs no higher level |\n| 13 | brokers that keep the partitions of unknown topics; "; !strings.Contains(got, want) {
+	if got, want := levelTable(), "needs no higher level |\n| 14 | concurrent requests of the old AlterConfigs API"; !strings.Contains(got, want) {
 		t.Errorf("got\n%s\nwant %q in it", got, want)
 	}
 }
