@@ -24,6 +24,10 @@ func (c *Cluster) Undeclared(ctx context.Context, spec *Spec, n Node) (all []hea
 	settled = true
 	for _, f := range spec.files {
 		own, inForce := l.previous(n, f.owner), l.inForce(f.owner)
+		// The broker that has applied a later file may be gone. One that `millrace apply` has applied is meant to stay.
+		if own.SkippedFor == nil && own.versions != inForce && l.wasStartedWith(f.owner, inForce) {
+			own.SkippedFor = &inForce
+		}
 		if own.SkippedFor == nil || (inForce != *own.SkippedFor && inForce.Revision != own.Revision) {
 			continue
 		}
@@ -42,6 +46,16 @@ func (c *Cluster) Undeclared(ctx context.Context, spec *Spec, n Node) (all []hea
 		}
 	}
 	return all, settled, nil
+}
+
+// wasStartedWith reports whether any broker has last started with some versions of an owner's file.
+func (l *ledger) wasStartedWith(owner string, v versions) bool {
+	for key, r := range l.records {
+		if key.Owner == owner && r.Node != nil && r.Node.versions == v {
+			return true
+		}
+	}
+	return false
 }
 
 // declaredBy returns the versions of an owner's file that some brokers have last started with.

@@ -16,7 +16,7 @@ import (
 // ReportUndeclared sets the credentials that stay in force because the files of `start --apply` were not applied.
 func (s *Service) ReportUndeclared(all []health.Undeclared) { s.undeclaredOfFiles.Store(&all) }
 
-// undeclaredProblems names the credentials that this broker's start has left in force, and that no running broker declares.
+// undeclaredProblems names the credentials in force that differ from this broker's, and that no running broker declares.
 func (s *Service) undeclaredProblems(image *catalog.Image) (problems []health.Problem) {
 	b := s.broker
 	all := *s.undeclaredOfFiles.Peek()
@@ -26,7 +26,7 @@ func (s *Service) undeclaredProblems(image *catalog.Image) (problems []health.Pr
 			registered, _ := image.Broker(id)
 			running = append(running, declarer{id, registered.Directory})
 		}
-		all = slices.Concat(all, findUndeclared(image, s.declarer(), b.Config.DeclaredUsers, running))
+		all = slices.Concat(all, findUndeclared(image, b.Config.DeclaredUsers, running))
 	}
 	if len(all) == 0 || b.Store.RunsBelow(level.Fourteen) { // release 0.8.0 does not record what it declares
 		return nil
@@ -37,20 +37,12 @@ func (s *Service) undeclaredProblems(image *catalog.Image) (problems []health.Pr
 	return problems
 }
 
-// findUndeclared returns what a broker's skipped sets would have removed or replaced, unless a running broker declares it.
-func findUndeclared(image *catalog.Image, self declarer, sets []config.DeclaredUsers, running []declarer) (all []health.Undeclared) {
-	own, _ := self.read(image)
-	sets = slices.DeleteFunc(slices.Clone(sets), func(set config.DeclaredUsers) bool { return own.Sets[set.Source].SkippedFor == nil })
-	if len(sets) == 0 {
-		return nil
-	}
+// findUndeclared returns what a broker's sets would remove or replace, unless a running broker declares it.
+func findUndeclared(image *catalog.Image, sets []config.DeclaredUsers, running []declarer) (all []health.Undeclared) {
 	var record declaredRecord
 	image.Document(declaredDocument, &record)
 	declared := passwordsOf(image, running)
 	for _, set := range sets {
-		if !bytes.Equal(own.Sets[set.Source].SkippedFor, record.inForce(set.Source)) {
-			continue
-		}
 		inForce := record.Last[set.Source]
 		for _, name := range slices.Sorted(maps.Keys(inForce)) {
 			stored, exists := image.User(name)
@@ -62,7 +54,8 @@ func findUndeclared(image *catalog.Image, self declarer, sets []config.DeclaredU
 				all = append(all, health.Undeclared{What: fmt.Sprintf("the user %q", name), Source: set.Source, Command: "user delete " + argument})
 			case lists(name)(set) && slices.ContainsFunc(stored.Credentials, fromVariables):
 				all = append(all, health.Undeclared{
-					What: fmt.Sprintf("the password of the user %q", name), Source: set.Source, Command: "user password " + argument,
+					What: fmt.Sprintf("the password of the user %q", name), Source: set.Source,
+					Command: "user password " + argument + " --password-file FILE",
 				})
 			}
 		}

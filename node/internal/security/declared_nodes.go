@@ -30,8 +30,6 @@ type nodeSet struct {
 	Fingerprint []byte `json:"fingerprint"`
 	// Users has the fingerprint of each user's password.
 	Users map[string][]byte `json:"users"`
-	// SkippedFor is the set that stayed in force when the broker changed to this one, or nil.
-	SkippedFor []byte `json:"skippedFor,omitempty"`
 }
 
 func (d declarer) key() string { return fmt.Sprint(nodeDocuments, d.node) }

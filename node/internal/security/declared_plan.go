@@ -94,9 +94,6 @@ func planDeclared(image *catalog.Image, self declarer, sets []config.DeclaredUse
 		} else if err := p.apply(set, described[i], sets, version == 0); err != nil {
 			return nil, err
 		}
-		if verdicts[i] == rollout.Outdated {
-			described[i].SkippedFor = p.record.inForce(set.Source)
-		}
 		if parts[i].Changed() {
 			own.Sets[set.Source] = described[i]
 		}

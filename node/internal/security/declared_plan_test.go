@@ -207,7 +207,7 @@ func TestUndeclaredUsersAreNamed(t *testing.T) {
 	want := func(running []declarer, commands ...string) {
 		t.Helper()
 		var got []string
-		for _, u := range findUndeclared(c.image, c.next, []config.DeclaredUsers{a}, append(running, c.next)) {
+		for _, u := range findUndeclared(c.image, []config.DeclaredUsers{a}, append(running, c.next)) {
 			got = append(got, u.Command)
 		}
 		if !slices.Equal(got, commands) {
@@ -215,9 +215,25 @@ func TestUndeclaredUsersAreNamed(t *testing.T) {
 		}
 	}
 	want([]declarer{latest})
-	want(nil, "user delete contractor", "user password shop")
+	want(nil, "user delete contractor", "user password shop --password-file FILE")
 	c.change(catalog.SetUser{Name: "contractor", Remove: scramMechanisms})
-	want(nil, "user password shop")
+	want(nil, "user password shop --password-file FILE")
 	c.store("shop=1", "by hand")
 	want(nil)
+}
+
+// A broker need not have skipped its set: the one that has applied a later set may be gone.
+func TestUsersOfAGoneBrokerAreNamed(t *testing.T) {
+	c := newDeclaredCluster(t)
+	a, b := declare("clients", "shop=1"), declare("clients", "shop=1 contractor=1")
+	c.on(1).start("shop=1", false, a)
+	staying := c.next
+	c.on(2).start("shop=1 contractor=1", false, b)
+	if got := findUndeclared(c.image, []config.DeclaredUsers{a}, []declarer{staying, c.next}); len(got) != 0 {
+		t.Errorf("while both run: got %v, want nothing", got)
+	}
+	got := findUndeclared(c.image, []config.DeclaredUsers{a}, []declarer{staying})
+	if len(got) != 1 || got[0].Command != "user delete contractor" {
+		t.Errorf("without the second: got %v, want the deletion of its user", got)
+	}
 }

@@ -225,6 +225,11 @@ func TestSkippedFileNamesWhatStaysInForce(t *testing.T) {
 	want(false, "user delete contractor")
 	c.run("user delete contractor --yes").want(ok)
 	want(true)
+
+	start(brokerTwo, "three", "bob")
+	start(apply.Node{ID: 9, Directory: "gone"}, "four", "bob", "canary")
+	spec = start(brokerTwo, "three", "bob") // an ordinary restart
+	want(false, "user delete canary", applyFile)
 }
 
 func TestPasswordChangedByOtherMeans(t *testing.T) {
