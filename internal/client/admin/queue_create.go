@@ -86,16 +86,25 @@ func (k Client) CreateQueue(ctx context.Context, q QueueRequest) (*CreatedQueue,
 
 // prepareQueue creates the topics, sets the configs, and returns the number of partitions.
 func (k Client) prepareQueue(ctx context.Context, q QueueRequest, r *CreatedQueue) (int32, error) {
-	partitions, err := k.ensureQueueTopic(ctx, r, q.Topic, q.Partitions, newTopicDelayConfigs(q.MaxDelay))
+	lead, tooLong := k.timestampLead(ctx, q)
+	explain := func(err error) error {
+		refusal, explained := errors.AsType[*Error](err)
+		byPolicy := errors.Is(err, kerr.PolicyViolation) || (explained && refusal.Code == kerr.PolicyViolation.Message)
+		if tooLong != nil && byPolicy {
+			return tooLong
+		}
+		return err
+	}
+	partitions, err := k.ensureQueueTopic(ctx, r, q.Topic, q.Partitions, newTopicDelayConfigs(lead))
 	if err != nil {
-		return 0, err
+		return 0, explain(err)
 	}
 	if q.Partitions > 0 && partitions != q.Partitions {
 		return 0, &Error{Kind: Rejected, Hint: "leave out --partitions",
 			Message: fmt.Sprintf("topic %s exists, and has %s", q.Topic, human.Count(int(partitions), "partition"))}
 	}
-	if err := k.allowDelays(ctx, r, q.MaxDelay); err != nil {
-		return 0, err
+	if err := k.allowDelays(ctx, r, lead); err != nil {
+		return 0, explain(err)
 	}
 	if err := k.ensureLetterTopic(ctx, r); err != nil {
 		return 0, err

@@ -3,9 +3,11 @@ package admin
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/api/adminapi"
@@ -22,17 +24,38 @@ const (
 // clockMargin lets a producer whose clock is ahead use the longest delay.
 const clockMargin = time.Minute
 
-// delayConfigs returns what a topic with some configs lacks for jobs that are delayed by up to maxDelay. It never
+// timestampLead returns how far ahead the records of a queue's topic may be dated. The margin for clocks yields to the
+// limit of the topic's namespace. tooLong explains a refusal if the delay itself exceeds that limit.
+func (k Client) timestampLead(ctx context.Context, q QueueRequest) (lead time.Duration, tooLong error) {
+	if q.MaxDelay == 0 {
+		return 0, nil
+	}
+	lead = q.MaxDelay + min(clockMargin, math.MaxInt64-q.MaxDelay)
+	n, err := k.namespaceOfTopic(ctx, q.Topic)
+	if err != nil || n.MaxRetentionMs == 0 { // the brokers enforce the limit in any case
+		return lead, nil
+	}
+	allowedMs := max(n.MaxRetentionMs, configNumber(config.TopicKey(TimestampAheadConfig).Default))
+	if q.MaxDelay.Milliseconds() <= allowedMs {
+		return time.Duration(min(lead.Milliseconds(), allowedMs)) * time.Millisecond, nil
+	}
+	return lead, &Error{Kind: Rejected, Code: kerr.PolicyViolation.Message,
+		Message: fmt.Sprintf("--max-delay can be at most %v in namespace %s, since a delay extends the retention",
+			time.Duration(allowedMs)*time.Millisecond, n.Prefix),
+		Hint: "shorten it, or have the namespace's maxRetention raised"}
+}
+
+// delayConfigs returns what a topic with some configs lacks for jobs that are dated up to lead ahead. It never
 // lowers the limit for timestamps, which other producers may need.
-func delayConfigs(current map[string]string, maxDelay time.Duration) map[string]*string {
+func delayConfigs(current map[string]string, lead time.Duration) map[string]*string {
 	lacking := map[string]*string{}
-	if maxDelay == 0 {
+	if lead == 0 {
 		return lacking
 	}
 	if current[DeliverAtConfig] != "timestamp" {
 		lacking[DeliverAtConfig] = new("timestamp")
 	}
-	ahead := maxDelay.Milliseconds() + clockMargin.Milliseconds()
+	ahead := lead.Milliseconds()
 	if configNumber(current[TimestampAheadConfig]) < ahead {
 		lacking[TimestampAheadConfig] = new(fmt.Sprint(ahead))
 	}
@@ -40,14 +63,14 @@ func delayConfigs(current map[string]string, maxDelay time.Duration) map[string]
 }
 
 // newTopicDelayConfigs is delayConfigs for a topic that is created, which needs no permission to alter it then.
-func newTopicDelayConfigs(maxDelay time.Duration) map[string]*string {
+func newTopicDelayConfigs(lead time.Duration) map[string]*string {
 	defaults := map[string]string{TimestampAheadConfig: config.TopicKey(TimestampAheadConfig).Default}
-	return delayConfigs(defaults, maxDelay)
+	return delayConfigs(defaults, lead)
 }
 
 // allowDelays makes the queue's topic deliver jobs at their timestamps.
-func (k Client) allowDelays(ctx context.Context, r *CreatedQueue, maxDelay time.Duration) error {
-	if maxDelay == 0 {
+func (k Client) allowDelays(ctx context.Context, r *CreatedQueue, lead time.Duration) error {
+	if lead == 0 {
 		return nil
 	}
 	current, err := k.configValues(ctx, "topic", r.Topic, false)
@@ -59,7 +82,7 @@ func (k Client) allowDelays(ctx context.Context, r *CreatedQueue, maxDelay time.
 			Hint: "set its " + TimestampTypeConfig + "=CreateTime, or leave out --max-delay"}
 	}
 	var changes []ConfigChange
-	lacking := delayConfigs(current, maxDelay)
+	lacking := delayConfigs(current, lead)
 	for _, name := range sortedKeys(lacking) {
 		changes = append(changes, ConfigChange{
 			Name: name, Operation: "set", Op: kmsg.IncrementalAlterConfigOpSet, Value: lacking[name],

@@ -12,20 +12,28 @@ import (
 	"millrace/internal/api/adminapi"
 )
 
-// createWithinNamespace creates a topic of a queue that was refused with the broker's defaults, with the limits of its
-// namespace in their place. A team may not read those defaults, so it tries the fewest changes first.
-func (k Client) createWithinNamespace(
-	ctx context.Context, r *CreatedQueue, name string, partitions int32, configs map[string]*string, refusal error,
-) ([]CreatedTopic, error) {
+// namespaceOfTopic returns the namespace that a topic is in, which is zero if there is none.
+func (k Client) namespaceOfTopic(ctx context.Context, topic string) (adminapi.Namespace, error) {
 	usage, err := k.NamespaceUsage(ctx, "")
 	if err != nil {
-		return nil, refusal
+		return adminapi.Namespace{}, err
 	}
 	byPrefix := map[string]adminapi.Namespace{}
 	for _, u := range usage.Namespaces {
 		byPrefix[u.Namespace.Prefix] = u.Namespace
 	}
-	n := NamespaceOf(byPrefix, name)
+	return NamespaceOf(byPrefix, topic), nil
+}
+
+// createWithinNamespace creates a topic of a queue that was refused with the broker's defaults, with the limits of its
+// namespace in their place. A team may not read those defaults, so it tries the fewest changes first.
+func (k Client) createWithinNamespace(
+	ctx context.Context, r *CreatedQueue, name string, partitions int32, configs map[string]*string, refusal error,
+) ([]CreatedTopic, error) {
+	n, err := k.namespaceOfTopic(ctx, name)
+	if err != nil {
+		return nil, refusal
+	}
 	for _, taken := range []adminapi.Namespace{
 		{MaxRetentionMs: n.MaxRetentionMs}, {MinReplicas: n.MinReplicas},
 		{MaxRetentionMs: n.MaxRetentionMs, MinReplicas: n.MinReplicas},
