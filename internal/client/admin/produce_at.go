@@ -36,6 +36,8 @@ const (
 	producePause  = 50 * time.Millisecond
 	// anyOffset is the expected offset of a produce without a condition.
 	anyOffset = -1
+	// UnreachedOffset makes ProduceAt only validate its records, since no partition has that next offset.
+	UnreachedOffset = math.MaxInt64 - 1
 )
 
 // producerEpoch identifies one call of ProduceAt to the broker's check for duplicates.

@@ -25,6 +25,9 @@ const (
 	reservedKeys = 1024
 	// severalValues is the hash of a key whose value depends on an open transaction. It equals that of no value.
 	severalValues = 2
+	// maxTied limits NewerValues.tied, of which tiedPerKey entries take the memory of one key.
+	maxTied    = 1 << 16
+	tiedPerKey = 2
 )
 
 // NewerValues finds the keys whose latest records in a topic would end up replaced by older ones of an input. Only the
@@ -43,6 +46,8 @@ type NewerValues struct {
 	logs        map[int32]*comparedLog
 	latest      map[digest]latestValue
 	sinceMillis int64
+	// tied has the values that a record of the same key and millisecond has replaced.
+	tied map[tiedValue]struct{}
 	// undecided counts the records that a read holds until it finds the markers of their transactions.
 	undecided int
 	// reserved is the number of keys and undecided records that Reserve has allowed.
@@ -64,6 +69,16 @@ type latestValue struct {
 	// open means that the record may yet be aborted, so that millis and hash also cover the ones before it.
 	open     bool
 	replaced bool
+	// reached means that the input has had this record, so that its later lines of the same millisecond are newer.
+	reached bool
+	// untracked means that NewerValues.tied has had no room for a value of the key.
+	untracked bool
+}
+
+type tiedValue struct {
+	id     digest
+	millis int64
+	hash   uint64
 }
 
 // NewNewerValues returns nil if the topic does not exist, or is known to be neither compacted nor to have an upsert
@@ -74,7 +89,7 @@ func NewNewerValues(k admin.Client, p Policy) *NewerValues {
 	}
 	return &NewerValues{
 		policy: p, k: k, limit: maxLatestValues, seed: maphash.MakeSeed(), latest: map[digest]latestValue{},
-		sinceMillis: math.MaxInt64,
+		tied: map[tiedValue]struct{}{}, sinceMillis: math.MaxInt64,
 	}
 }
 
@@ -88,7 +103,8 @@ func (n *NewerValues) Prepare(ctx context.Context, oldest time.Time) error {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return &UnreadableError{n.policy}
 	case err != nil:
-		return fmt.Errorf("topic %s cannot be read to look for newer values of the keys: %w", n.policy.Topic, err)
+		return fmt.Errorf("topic %s cannot be read now to look for newer values of the keys (%w); "+
+			"try again when all its partitions are available", n.policy.Topic, err)
 	}
 	return nil
 }
@@ -105,7 +121,7 @@ func (e *UnreadableError) Error() string {
 }
 
 // Add takes the input's next record, whose partition is -1 if its key's hash decides. written is its timestamp at the
-// source, or zero if it is no copy.
+// source, or zero if it is no copy. The record's offset is that at the source, or 0 if unknown.
 func (n *NewerValues) Add(ctx context.Context, r *kgo.Record, written time.Time) error {
 	if r.Key == nil || (written.IsZero() && n.logs == nil) {
 		return nil
@@ -122,18 +138,37 @@ func (n *NewerValues) Add(ctx context.Context, r *kgo.Record, written time.Time)
 	id := n.idOf(r)
 	here, listed := n.latest[id]
 	if !listed {
-		if n.unlistedMillis > 0 && millis < n.unlistedMillis {
+		if n.unlistedMillis > 0 && millis <= n.unlistedMillis {
 			return fmt.Errorf("topic %s has more than %d keys, too many to look for newer values",
 				n.policy.Topic, len(n.latest))
 		}
 		return nil
 	}
-	replaced := millis < here.millis && n.hash(r.Value) != here.hash
+	line := latestValue{offset: r.Offset, millis: millis, hash: n.hash(r.Value)}
+	if line.millis == here.millis && line.hash == here.hash {
+		here.reached = true
+		n.latest[id] = here
+	}
+	replaced := line.hash != here.hash && n.mayPrecede(id, line, here)
 	n.mark(id, replaced)
 	if replaced && !n.latest[n.exampleID].replaced {
 		n.example, n.exampleID = slices.Clone(r.Key[:min(len(r.Key), maxNamedKey)]), id
 	}
 	return nil
+}
+
+// mayPrecede reports whether a line may be older than its key's latest record. Timestamps do not order the records of
+// one millisecond, so such a line needs other evidence. Either the input has had the latest record, or the line
+// continues a copy: its offset is higher, and the topic has not had its value.
+func (n *NewerValues) mayPrecede(id digest, line, latest latestValue) bool {
+	if line.millis != latest.millis {
+		return line.millis < latest.millis
+	}
+	if latest.reached {
+		return false
+	}
+	_, had := n.tied[tiedValue{id, line.millis, line.hash}]
+	return had || latest.untracked || latest.open || line.offset <= latest.offset
 }
 
 // mark sets whether the input replaces the value of a listed key.

@@ -131,7 +131,7 @@ func (n *NewerValues) valueOf(r *kgo.Record) latestValue {
 // hasRoom reports whether one more key or undecided record may be held. A refusal of Reserve is final, since a key
 // that has found no room must not be listed later by an earlier record.
 func (n *NewerValues) hasRoom() bool {
-	held := len(n.latest) + n.undecided
+	held := len(n.latest) + n.undecided + len(n.tied)/tiedPerKey
 	if held >= n.limit {
 		return false
 	}
@@ -154,10 +154,26 @@ func (n *NewerValues) note(id digest, value latestValue) {
 		return
 	}
 	if listed {
+		known.untracked = !n.noteTie(id, known, value) || known.untracked
 		value = laterOf(known, value)
 	}
-	value.replaced = known.replaced
+	value.replaced, value.reached, value.untracked = known.replaced, known.reached, known.untracked
 	n.latest[id] = value
+}
+
+// noteTie remembers the earlier of two records of a key if they share a millisecond. It reports false without room.
+func (n *NewerValues) noteTie(id digest, earlier, later latestValue) bool {
+	if earlier.millis != later.millis {
+		return true
+	}
+	if len(n.tied) >= maxTied || !n.hasRoom() {
+		return false
+	}
+	if earlier.offset > later.offset {
+		earlier = later
+	}
+	n.tied[tiedValue{id, earlier.millis, earlier.hash}] = struct{}{}
+	return true
 }
 
 // laterOf returns what is the latest of two records of a key, or may become it.

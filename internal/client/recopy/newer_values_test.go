@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,5 +70,19 @@ func TestNewerValuesAreCheckedUnlessThePolicyRulesThemOut(t *testing.T) {
 				t.Errorf("%+v: got a check: %v, want %v", p, got, want)
 			}
 		}
+	}
+}
+
+func TestUnreadTopicAdvisesARetry(t *testing.T) {
+	client, err := kgo.NewClient(kgo.Dialer(func(context.Context, string, string) (net.Conn, error) {
+		return nil, kerr.LeaderNotAvailable
+	}), kgo.RequestRetries(0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	n := NewNewerValues(admin.NewClient(client, time.Minute), Policy{Topic: "t", Compacted: true})
+	if err := n.Prepare(t.Context(), time.UnixMilli(1)); err == nil || !strings.Contains(err.Error(), "try again") {
+		t.Errorf("got %v, want the advice to try again", err)
 	}
 }

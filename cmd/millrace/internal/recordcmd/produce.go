@@ -53,6 +53,8 @@ type produceOptions struct {
 	// newer is nil unless the records can replace newer values.
 	newer        *recopy.NewerValues
 	replaceNewer bool
+	older        *olderLines
+	limit        batchLimit
 }
 
 // lineBytesMax limits an input line, far above any broker's default record size.
@@ -213,12 +215,13 @@ func ProducerOptions(topic, compression, acks string) ([]kgo.Opt, error) {
 	return o.clientOptions(false)
 }
 
-// loadLimits prepares the guards of a copy, which use the client, and returns the topic's largest batch size.
-func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session, k admin.Client) int32 {
+// loadLimits prepares the guards of a copy, which use the client, and reads the topic's limit for batches.
+func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session, k admin.Client) {
 	topic := describeTopic(ctx, s, k, o.topic)
+	o.limit, o.older = batchLimitOf(topic), new(olderLines)
 	guardsNewer := o.format == "json" && !o.replaceNewer
 	if !guardsNewer && !o.guardsExpiry() {
-		return maxBatchBytes(topic)
+		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.OptionalTimeout())
 	defer cancel()
@@ -229,7 +232,6 @@ func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session, k admin
 	if o.guardsExpiry() {
 		o.expiry = &expiryGuard{Expiry: recopy.NewExpiry(k, policy, time.Now()), session: s}
 	}
-	return maxBatchBytes(topic)
 }
 
 func produce(ctx context.Context, s *cli.Session, o produceOptions, values []string, opts []kgo.Opt) error {
@@ -242,7 +244,7 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 		return err
 	}
 	defer contact.Close()
-	largest := o.loadLimits(ctx, s, admin.NewClient(contact, o.timeout))
+	o.loadLimits(ctx, s, admin.NewClient(contact, o.timeout))
 	if err := o.schemas.load(ctx, s, o.topic); err != nil {
 		return err
 	}
@@ -253,20 +255,20 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	if o.keepPartition {
 		o.partitions = countPartitions(ctx, s, o.topic)
 	}
-	input, err := recordSource(ctx, s, &o, values, largest)
+	input, err := recordSource(ctx, s, &o, values)
 	if err != nil {
 		return err
 	}
 	defer input.close() //nolint:errcheck // it was only read
 	o.holdOlder(ctx, s, input)
-	c, err := s.Connect(ctx, append(opts, bufferLimits(largest)...)...)
+	c, err := s.Connect(ctx, append(opts, o.limit.clientOptions()...)...)
 	if err != nil {
 		return err
 	}
 	if o.hasExpect {
 		err = produceExpecting(ctx, s, &o, input, c)
 	} else {
-		err = produceLines(ctx, s, &o, input, c, largest)
+		err = produceLines(ctx, s, &o, input, c)
 	}
 	if err != nil {
 		return asRefusal(err)
@@ -275,19 +277,19 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 }
 
 // produceLines writes the input, and reports what was acknowledged.
-func produceLines(
-	ctx context.Context, s *cli.Session, o *produceOptions, input *recordInput, c *kgo.Client, largest int32,
-) error {
+func produceLines(ctx context.Context, s *cli.Session, o *produceOptions, input *recordInput, c *kgo.Client) error {
 	t := &tally{expiry: o.expiry, partitions: map[int32]*producedPartition{}, noOffsets: o.acks == "0"}
 	t.waiting.began = time.Now()
 	stop := func() {}
 	if !input.interactive {
 		stop = s.ShowProgress(cli.Progress{Noun: "record", Done: &t.done, Fraction: input.fraction})
 	}
+	t.older = o.older
+	sender, largest := o.newSender(ctx, c)
 	sent := make(chan error, 1) // buffered: after a timeout nothing waits for the input, which may stay open
 	go func() {
-		inputErr := produceAll(ctx, c, o, input, t)
-		flushErr := c.Flush(ctx) // the records before an invalid line are still delivered
+		inputErr := produceAll(ctx, sender, o, input, t)
+		flushErr := sender.Flush(ctx) // the records before an invalid line are still delivered
 		sent <- cmp.Or(inputErr, flushErr)
 	}()
 	err := t.await(sent, o.timeout)
@@ -304,13 +306,14 @@ func produceLines(
 	}
 	if t.first != nil {
 		s.Note("%s not acknowledged", human.Count(t.failed, "record"))
-		if err = t.refused.askReason(ctx, s, o.topic, input, largest); err == nil {
+		if err = t.refused.askReason(ctx, s, o.topic, input, largest()); err == nil {
 			err = explainProduce(ctx, s, o, t.first)
 		}
 	}
 	if t.expired {
 		s.Note("records that were already sent may still be written")
 	}
+	o.older.warn(s, input)
 	if t.line > 0 {
 		s.Note("%s", t.progressText())
 	}
@@ -321,7 +324,7 @@ func produceLines(
 var errEnded = errors.New("no more records are sent")
 
 // produceAll produces records until the input ends or a record fails. Continuing after a failure would leave gaps.
-func produceAll(ctx context.Context, c *kgo.Client, o *produceOptions, input *recordInput, t *tally) error {
+func produceAll(ctx context.Context, c sender, o *produceOptions, input *recordInput, t *tally) error {
 	// The clock is read once for up to chunkBytes of records, since it costs as much as buffering a small one.
 	var now time.Time
 	bytesSinceNow := 0

@@ -46,6 +46,8 @@ type recordBuilder struct {
 	arena arena
 	// valueOptional lets a JSON line leave out its value.
 	valueOptional bool
+	// linesRead is the number of the line that compareLine gets.
+	linesRead int
 }
 
 // build fills a record from one line, and applies the flags. It returns the line's own timestamp, since --timestamp

@@ -11,6 +11,8 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/client/admin"
@@ -52,12 +54,41 @@ func describeTopic(ctx context.Context, s *cli.Session, k admin.Client, topic st
 	return configs[0]
 }
 
-// maxBatchBytes returns the topic's max.message.bytes.
-func maxBatchBytes(topic kadm.ResourceConfig) int32 {
+// largestBatch holds the longest line.
+const largestBatch = lineBytesMax + 1<<20
+
+// batchLimit is what the command knows of the topic's max.message.bytes.
+type batchLimit struct {
+	// bytes is the size above which a record is refused without being sent.
+	bytes int32
+	// unknown means that the broker may refuse a smaller batch.
+	unknown bool
+}
+
+func batchLimitOf(topic kadm.ResourceConfig) batchLimit {
 	for _, config := range topic.Configs {
 		if n, err := strconv.ParseInt(config.MaybeValue(), 10, 32); err == nil && config.Key == "max.message.bytes" {
-			return int32(min(max(n, 1), lineBytesMax+1<<20))
+			return batchLimit{bytes: int32(min(max(n, 1), largestBatch))}
 		}
 	}
-	return DefaultBatch
+	if errors.Is(topic.Err, kerr.UnknownTopicOrPartition) {
+		return batchLimit{bytes: DefaultBatch, unknown: true}
+	}
+	return batchLimit{bytes: largestBatch, unknown: true}
+}
+
+// clientOptions leaves the size of batches to a splittingSender if the limit is unknown.
+func (l batchLimit) clientOptions() []kgo.Opt {
+	if l.unknown {
+		return append(bufferLimits(largestBatch), kgo.ManualFlushing())
+	}
+	return bufferLimits(l.bytes)
+}
+
+// checkSize refuses a record that cannot fit the topic's limit.
+func (o *produceOptions) checkSize(r *kgo.Record) error {
+	if n := len(r.Key) + len(r.Value); n > int(o.limit.bytes) {
+		return fmt.Errorf("%d bytes exceed the max.message.bytes of topic %s, %d", n, o.topic, o.limit.bytes)
+	}
+	return nil
 }

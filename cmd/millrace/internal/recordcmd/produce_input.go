@@ -35,7 +35,7 @@ type recordInput struct {
 }
 
 // recordSource opens the input. It validates a regular file completely first, so that a bad line writes nothing.
-func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values []string, largest int32) (*recordInput, error) {
+func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values []string) (*recordInput, error) {
 	input := &recordInput{close: func() error { return nil }, fraction: func(time.Duration) float64 { return 0 }}
 	input.ready = func() bool { return true }
 	if len(values) > 0 {
@@ -77,7 +77,7 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 	}
 	start, err := file.Seek(0, io.SeekCurrent)
 	if err == nil && input.lines {
-		err = o.checkFile(ctx, s, file, largest)
+		err = o.checkFile(ctx, s, file)
 	}
 	if err == nil {
 		_, err = file.Seek(start, io.SeekStart)
@@ -106,7 +106,7 @@ func isRegular(f *os.File) bool {
 }
 
 // checkFile reads every line as it will be written.
-func (o *produceOptions) checkFile(ctx context.Context, s *cli.Session, file *os.File, largest int32) error {
+func (o *produceOptions) checkFile(ctx context.Context, s *cli.Session, file *os.File) error {
 	o.text = true
 	refuse := func(number int, cause error) error {
 		exit := cli.ExitFailed
@@ -128,7 +128,7 @@ func (o *produceOptions) checkFile(ctx context.Context, s *cli.Session, file *os
 	input.checked = o.newer == nil
 	ages := o.expiry.newCheck()
 	err := o.eachLine(ctx, input, func(l *inputLine) error {
-		if err := o.checkLine(ctx, l, ages, largest); err != nil {
+		if err := o.checkLine(ctx, l, ages); err != nil {
 			return cmp.Or(ctx.Err(), refuse(l.number, err))
 		}
 		if l.number == 1 && bytes.IndexByte(l.text, 0) >= 0 {
@@ -153,20 +153,17 @@ func (o *produceOptions) checkFile(ctx context.Context, s *cli.Session, file *os
 }
 
 // checkLine checks that a line is valid, and fits the topic's size limit.
-func (o *produceOptions) checkLine(ctx context.Context, l *inputLine, ages *ageCheck, largest int32) error {
+func (o *produceOptions) checkLine(ctx context.Context, l *inputLine, ages *ageCheck) error {
 	if l.record == nil {
 		return l.err
 	}
 	if _, err := ages.add(ctx, l.number, l.record); err != nil {
 		return err
 	}
-	if err := o.compare(ctx, l.record, l.written); err != nil {
+	if err := o.compare(ctx, l.number, l.record, l.written); err != nil {
 		return err
 	}
-	if n := len(l.record.Key) + len(l.record.Value); n > int(largest) {
-		return fmt.Errorf("%d bytes exceed the max.message.bytes of topic %s, %d", n, o.topic, largest)
-	}
-	return nil
+	return o.checkSize(l.record)
 }
 
 // reader returns an iterator over the records of the input, and the function for recordInput.ready.

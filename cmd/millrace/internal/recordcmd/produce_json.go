@@ -35,7 +35,7 @@ type jsonPart struct {
 	sourceView
 }
 
-// jsonLine is a line of --format json. Topic and offset are ignored.
+// jsonLine is a line of --format json. Its topic is ignored, and its offset serves only the check for newer values.
 type jsonLine struct {
 	key, value jsonPart
 	// incomplete is why an export has failed.
@@ -76,7 +76,7 @@ func (b *recordBuilder) readLine(l *jsonLine, r *kgo.Record, object document.Val
 		case "topic":
 			f.Is(document.String)
 		case "offset":
-			f.Int(64)
+			r.Offset, _ = f.Int(64)
 		case "partition":
 			if partition, ok := f.Int(32); ok {
 				r.Partition = int32(max(partition, -1))

@@ -22,12 +22,15 @@ const (
 )
 
 // compare passes a record to the check for newer values.
-func (o *produceOptions) compare(ctx context.Context, r *kgo.Record, written time.Time) error {
+func (o *produceOptions) compare(ctx context.Context, line int, r *kgo.Record, written time.Time) error {
 	if o.newer == nil {
 		return nil
 	}
 	if err := o.newer.Add(ctx, r, written); err != nil {
 		return uncomparedError{err}
+	}
+	if o.newer.ReplacesKeyOf(r) {
+		o.older.add(line)
 	}
 	return nil
 }
@@ -39,10 +42,13 @@ func (b *recordBuilder) compareLine(ctx context.Context, line []byte, ages *ageC
 	if err != nil {
 		return err
 	}
+	if err := b.checkSize(r); err != nil {
+		return err
+	}
 	if _, err := ages.add(ctx, 0, r); err != nil {
 		return err
 	}
-	return b.compare(ctx, r, written)
+	return b.compare(ctx, b.linesRead, r, written)
 }
 
 // uncomparedError means that a valid record could not be compared with the topic.
@@ -100,6 +106,7 @@ func (o *produceOptions) readUntilHarmless(
 		if err != nil {
 			return nil, err
 		}
+		b.linesRead++
 		if !o.skips(line) {
 			err = b.compareLine(ctx, line, ages)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -63,7 +62,7 @@ func (n *numberedRecords) askReason(ctx context.Context, s *cli.Session, topic s
 		for ; from < len(n.records) && (batch.records == nil || batch.bytes+sizeOf(n.records[from]) < int(largest)/2); from++ {
 			batch.add(n.numbers[from], n.records[from])
 		}
-		_, err := k.ProduceAt(ctx, topic, batch.records[0].Partition, math.MaxInt64-1, batch.records...)
+		_, err := k.ProduceAt(ctx, topic, batch.records[0].Partition, admin.UnreachedOffset, batch.records...)
 		if _, valid := errors.AsType[*admin.OffsetConflict](err); !valid {
 			return batch.explain(err, input)
 		}

@@ -26,6 +26,7 @@ type tally struct {
 	partitions map[int32]*producedPartition
 	noOffsets  bool // acks 0 returns no offsets
 	expiry     *expiryGuard
+	older      *olderLines
 	done       atomic.Int64
 	failed     int
 	first      error
@@ -57,6 +58,7 @@ func (t *tally) acknowledge(line int, r *kgo.Record, err error) {
 		r.Offset = -1
 	}
 	t.expiry.noteWritten(r.Partition, r.Offset, r.Timestamp)
+	t.older.noteWritten(line, r)
 	p := t.partitions[r.Partition]
 	if p == nil {
 		p = &producedPartition{Partition: r.Partition, FirstOffset: r.Offset, LastOffset: r.Offset}

@@ -154,7 +154,7 @@ func (w *writer) compare(it *item) {
 		if err := g.newer.Add(w.Context(), it.record, it.record.Timestamp); err != nil {
 			it.err = refuse(http.StatusConflict, "%v within the broker's memory%s", err, wayOut)
 		} else if g.newer.ReplacesKeyOf(it.record) {
-			g.older = append(g.older, it)
+			g.older, it.older = append(g.older, it), true
 		}
 	}
 }
@@ -203,8 +203,7 @@ func (g *copyGuard) awaitsLines() bool {
 func (g *copyGuard) release() []*item {
 	for _, it := range g.older {
 		if g.newer.ReplacesKeyOf(it.record) {
-			it.err = refuse(http.StatusConflict,
-				"it would replace a newer value or tombstone of its key, or one of an open transaction%s", wayOut)
+			it.err = errReplacesNewer
 		}
 	}
 	for _, it := range g.older {
@@ -223,6 +222,8 @@ func (g *copyGuard) release() []*item {
 
 // writeGuarded is write for released items. It begins a batch where the guard needs one.
 func (w *writer) writeGuarded(items []*item) (healthy bool) {
+	w.refuseUnrepaired(items)
+	defer w.reportReplaced(items)
 	for rest := items; len(rest) > 0; {
 		end := 1 + slices.IndexFunc(rest[1:], func(it *item) bool { return it.newBatch })
 		if end == 0 {

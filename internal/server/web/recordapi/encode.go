@@ -92,6 +92,24 @@ func (w *writer) setPart(r *kgo.Record, p *linePart) error {
 	return err
 }
 
+// checkUnverified refuses bytes whose meaning at the source is unknown, if the topic's readers would decode them.
+// Others pass, since binary data can begin like an id.
+func (w *writer) checkUnverified(r *kgo.Record, p *linePart) error {
+	if !p.unverified {
+		return nil
+	}
+	r.Topic = w.topic
+	d, err := w.decoder.Decode(w.Context(), r, p.Part, schema.Options{})
+	if errors.Is(err, serde.ErrUnconfirmed) || errors.Is(err, schema.ErrBusy) {
+		return schemaError(fmt.Sprintf("schema %v", d.Frame.Ref), err)
+	}
+	if err != nil || d.Schema.Guessed {
+		return nil
+	}
+	return malformed("the %s has schema %v, which could not be looked up for its page and may be another one here; "+
+		"get the page again, or omit unverified_schema to write the bytes as they are", p.Part, d.Frame.Ref)
+}
+
 // showsOriginal reports whether a line's JSON is what the topic's readers get from the bytes that the record has.
 func (w *writer) showsOriginal(r *kgo.Record, p *linePart) (bool, error) {
 	if p.id == nil {

@@ -27,7 +27,7 @@ import (
 var lineFields = []string{
 	"value", "key", "headers", "partition", "timestamp", "schema", "key_schema", "context", "key_context",
 	"message", "key_message", "bytes", "key_bytes", "offset", "format", "key_format", "guessed", "key_guessed",
-	"error", "key_error",
+	"error", "key_error", "unverified_schema", "key_unverified_schema",
 }
 
 // line is a record of NDJSON input, besides its partition and timestamp.
@@ -51,6 +51,8 @@ type linePart struct {
 	original []byte
 	// format has decoded the bytes of a page's line.
 	format serde.Format
+	// unverified means that the bytes name a schema which the page's reader could not look up.
+	unverified bool
 }
 
 // text returns the JSON, or nil.
@@ -77,6 +79,8 @@ func (p *linePart) read(field string, f *serde.Fields) {
 		p.original = f.Base64()
 	case "format":
 		p.format = serde.Format(f.String())
+	case "unverified_schema":
+		_, p.unverified = f.Int(32)
 	case "guessed":
 		f.Bool()
 	case "error":
@@ -86,7 +90,7 @@ func (p *linePart) read(field string, f *serde.Fields) {
 
 const lineForm = `a line is {"key":…,"value":…,"headers":{…},"partition":…}`
 
-// read fills the line, and the record's partition and timestamp.
+// read fills the line, and the record's partition, timestamp and offset at the source.
 func (l *line) read(object document.Value, r *kgo.Record) error {
 	var f serde.Fields
 	negative := false
@@ -103,7 +107,7 @@ func (l *line) read(object document.Value, r *kgo.Record) error {
 				r.Timestamp, negative = time.UnixMilli(millis), negative || millis < 0
 			}
 		case "offset":
-			_, l.ofPage = f.Int(64)
+			r.Offset, l.ofPage = f.Int(64)
 		default:
 			if field, ok := strings.CutPrefix(name, "key_"); ok || name == "key" {
 				l.key.read(field, &f)
@@ -160,7 +164,10 @@ func (w *writer) fill(r *kgo.Record, l *line, object document.Value) (err error)
 	if err := w.setPart(r, &l.key); err != nil {
 		return err
 	}
-	return w.setPart(r, &l.value)
+	if err := w.setPart(r, &l.value); err != nil {
+		return err
+	}
+	return cmp.Or(w.checkUnverified(r, &l.key), w.checkUnverified(r, &l.value))
 }
 
 // parseData converts JSON to bytes: a string to its text, {"base64":…} to what it encodes, and other JSON to its

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
+	"errors"
 	"slices"
 	"strconv"
 	"unicode/utf8"
@@ -101,6 +102,9 @@ func (r *renderer) appendPart(b []byte, record *kgo.Record, p serde.Part, prefix
 	} else {
 		b = appendPlain(b, data)
 		exact = len(b)-start >= len(data) // only JSON that has lost white space is shorter
+		if id, ok := r.unverifiedID(record, p); ok {
+			b = strconv.AppendInt(field("unverified_schema"), int64(id), 10)
+		}
 	}
 	if exact {
 		return b
@@ -128,6 +132,17 @@ func (r *renderer) decode(record *kgo.Record, p serde.Part) (*serde.Decoded, boo
 	}
 	r.err = cmp.Or(r.err, err)
 	return &read.Decoded, err == nil && read.Err == nil
+}
+
+// unverifiedID returns the id that undecoded data names, if the registry has neither shown that schema nor denied that
+// it exists. A GUID needs no such mark, since it means one schema everywhere.
+func (r *renderer) unverifiedID(record *kgo.Record, p serde.Part) (id int32, ok bool) {
+	if r.raw {
+		return 0, false
+	}
+	read := r.reader.Read(r.Context(), record, p)
+	answered := read.Found != nil || errors.Is(read.Err, serde.ErrNoSchema) || errors.Is(read.Err, serde.ErrUnknownSchema)
+	return read.Frame.Ref.ID, !answered && !read.Frame.Ref.ByGUID
 }
 
 // appendValue shows JSON as JSON, unless parseData would take it for something else: a string, null, or the form for binary data.

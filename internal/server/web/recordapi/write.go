@@ -57,6 +57,8 @@ type item struct {
 	hold memory.Hold
 	// ofPage is set if the line has an offset. newBatch means that it must not share a batch with earlier ones.
 	ofPage, newBatch bool
+	// older means that the line would replace a newer value, unless a later line of its key follows.
+	older bool
 }
 
 // isCopy reports whether the item is a valid line with an offset and a timestamp.
