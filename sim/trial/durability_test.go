@@ -110,15 +110,16 @@ func (b *broker) inspectFromScratch(logs []*partitionLog) []durableLog {
 	b.node.Certain(isSegment, func(path string, data []byte) {
 		i := slices.IndexFunc(dirs, func(dir string) bool { return dir != "" && strings.Contains(path, dir) })
 		if i >= 0 {
-			inSegment(data, ends[i], all[i].batches)
+			inSegment(data, segmentBaseOffset(path), ends[i], all[i].batches)
 		}
 	})
 	return all
 }
 
-// inSegment adds a segment's valid batches with base offset < end to into.
-func inSegment(data []byte, end int64, into map[int64]durableBatch) {
-	for next := int64(0); len(data) >= batch.HeaderSize; {
+// inSegment adds a segment's valid batches with base offset < end to into. first is the offset in the file's name. A
+// reused file can still begin with the lower offsets of a deleted segment, which a recovery does not read.
+func inSegment(data []byte, first, end int64, into map[int64]durableBatch) {
+	for next := first; len(data) >= batch.HeaderSize; {
 		size := int(binary.BigEndian.Uint32(data[8:])) + batch.Overhead
 		if size < batch.HeaderSize || size > len(data) {
 			return
