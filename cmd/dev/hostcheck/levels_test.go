@@ -13,7 +13,7 @@ import (
 // knowOldLevels are the paths that may compare retired feature levels: the readers of stored data, the catalog's
 // replay, encoders that are called with a fixed level, and the generator of old releases' test data.
 var knowOldLevels = []string{
-	"node/catalog/", "partition/checkpoint_codec.go",
+	"node/catalog/", "partition/checkpoint_codec.go", "cmd/millrace/internal/startcmd/data.go",
 	"cmd/dev/upgrade/",
 }
 

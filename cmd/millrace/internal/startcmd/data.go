@@ -31,10 +31,11 @@ func (o options) chooseData(properties, unresolved map[string]string) (string, e
 	return dir, nil
 }
 
-// holdsOldData reports whether a directory, or that of the first broker of --nodes in it, needs a migration.
+// holdsOldData reports whether a directory, or that of the first broker of --nodes in it, may have been left by a
+// release that missed the setting. Those that write level 12 or later read it.
 func holdsOldData(dir string) bool {
 	return slices.ContainsFunc([]metaFile{readMeta(dir), readMeta(filepath.Join(dir, "1"))}, func(m metaFile) bool {
-		return m.Cluster != "" && m.Level < level.Oldest
+		return m.Cluster != "" && m.Level < level.Twelve
 	})
 }
 
