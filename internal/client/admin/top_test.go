@@ -52,7 +52,9 @@ func TestTopAddsRatesOfDifferentTimes(t *testing.T) {
 	if quota.Command != command || !strings.Contains(quota.Scope, "for each broker") {
 		t.Errorf("without a throttle: got %+v, want %s, for each broker", quota, command)
 	}
-	for _, want := range []string{"broker 3 are unknown: it is older", "broker 2 had too many clients", "have 10 requests"} {
+	for _, want := range []string{
+		"broker 3 are unknown: it does not count clients", "broker 2 had too many clients", "have 10 requests",
+	} {
 		if !strings.Contains(strings.Join(top.Notes, "\n"), want) {
 			t.Errorf("got the notes %q, want %q", top.Notes, want)
 		}
