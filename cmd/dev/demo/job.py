@@ -7,7 +7,14 @@ for each commit. When its standard input ends, it checks that NAME-out has each 
 import select
 import sys
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import (
+    OFFSET_BEGINNING,
+    Consumer,
+    KafkaError,
+    KafkaException,
+    Producer,
+    TopicPartition,
+)
 
 NUMBERS = 10_000
 TIMEOUT = 60
