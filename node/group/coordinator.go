@@ -30,7 +30,6 @@ type Coordinator struct {
 	deletions     *deletions
 	electedMillis int64
 	ranking       ranking
-	measured      measuredOffsets
 }
 
 // New returns the coordinator of an empty log. random generates member IDs. The configuration must be valid.
@@ -57,6 +56,8 @@ func New(config Config, random host.Random) *Coordinator {
 type Producer struct {
 	ID            int64
 	Transactional bool
+	// Creator is Append.Creator, if it was stored beside the record.
+	Creator string
 }
 
 // NoProducer is the producer of records that belong to no transaction.
@@ -66,7 +67,15 @@ var NoProducer = Producer{ID: -1}
 // record is corrupt, and leaves the image unchanged. A transactional producer's offsets take effect at
 // ApplyMarker.
 func (c *Coordinator) Apply(offset int64, producer Producer, record Record) error {
-	return c.journal.image.apply(offset, producer, record)
+	key, err := decodeKey(record.Key)
+	if err != nil {
+		return err
+	}
+	if err := c.journal.image.applyDecoded(offset, producer, key, record); err != nil {
+		return err
+	}
+	c.journal.replayCreator(key, record, producer.Creator)
+	return nil
 }
 
 // ApplyMarker applies the end of a producer's transaction.
@@ -125,6 +134,7 @@ func (c *Coordinator) Step(now Now, in Input) Output {
 		c.reply(in.Tag, ErrorResponse(in.Request, wire.ErrNotCoordinator))
 		return c.end()
 	}
+	c.claim(in.Request)
 	switch r := in.Request.(type) {
 	case classicRequest:
 		if id := r.group(); c.groups.consumer[id] != nil || c.groups.kinds.get(id) != nil || c.operations.busy(id) {
@@ -170,6 +180,7 @@ func (c *Coordinator) Step(now Now, in Input) Output {
 	default:
 		panic(fmt.Sprintf("group: a request of unknown type %T", in.Request))
 	}
+	c.rechargeAfter(in.Request)
 	return c.end()
 }
 
@@ -193,6 +204,7 @@ func (c *Coordinator) Expire(now Now) Output {
 			return c.end()
 		}
 		c.fire(key)
+		c.recharge(key.group)
 	}
 }
 
@@ -263,6 +275,7 @@ func (c *Coordinator) settle(groupIDs []string) {
 		if g := c.groups.classic[id]; g != nil {
 			c.groups.forgetUnused(g)
 		}
+		c.recharge(id)
 	}
 }
 

@@ -29,7 +29,7 @@
 //	groups             the live groups by ID
 //	topicCheck         detects offsets of deleted topics, by topic ID
 //	history            the causes of each group's recent rebalances
-//	journal            the image, and the pending appends
+//	journal            the image, the pending appends, and the memory and creator of each group (size.go)
 //	timers             the deadlines of members and rebalances
 //	call               the time and the output of the current call
 //

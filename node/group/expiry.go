@@ -41,6 +41,7 @@ func (d *deletions) expire() {
 				b.addGroup(g.id)
 			} else {
 				delete(d.groups.classic, g.id)
+				d.journal.charges.set(g.id, charge{})
 			}
 		}
 	}

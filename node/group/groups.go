@@ -23,6 +23,8 @@ func (s *groups) reset() {
 	clear(s.kinds)
 }
 
+func (s *groups) count() int { return len(s.classic) + len(s.consumer) + len(s.kinds) }
+
 func (s *groups) has(id string) bool {
 	return s.classic[id] != nil || s.consumer[id] != nil || s.kinds.get(id) != nil
 }

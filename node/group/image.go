@@ -20,6 +20,8 @@ type image struct {
 	end int64
 	// offsets holds what counts as committed.
 	offsets offsetTable
+	// offsetBytes is the memory of those offsets, by group.
+	offsetBytes map[string]int64
 	// pending holds, by producer, what open transactions will commit.
 	pending map[int64]offsetTable
 }
@@ -29,7 +31,7 @@ type offsetTable map[string]map[string]map[int32]committed
 
 func newImage() image {
 	return image{groups: map[string][]byte{}, consumers: map[string]*consumerGroup{}, offsets: offsetTable{},
-		kinds: kindTable{}, pending: map[int64]offsetTable{}}
+		kinds: kindTable{}, pending: map[int64]offsetTable{}, offsetBytes: map[string]int64{}}
 }
 
 func (t offsetTable) get(k offsetKey) (committed, bool) {
@@ -92,6 +94,10 @@ func (im *image) apply(offset int64, producer Producer, record Record) error {
 	if err != nil {
 		return err
 	}
+	return im.applyDecoded(offset, producer, key, record)
+}
+
+func (im *image) applyDecoded(offset int64, producer Producer, key recordKey, record Record) error {
 	im.end = offset + 1
 	switch key.kind {
 	case keyOfKind:
@@ -120,7 +126,7 @@ func (im *image) applyGroup(groupID string, value []byte) error {
 
 func (im *image) applyOffset(offset int64, producer Producer, key offsetKey, value []byte) error {
 	if value == nil {
-		im.offsets.remove(key)
+		im.removeOffset(key)
 		for _, pending := range im.pending { //host:ordered each loses the same key
 			pending.remove(key)
 		}
@@ -131,14 +137,14 @@ func (im *image) applyOffset(offset int64, producer Producer, key offsetKey, val
 		return err
 	}
 	v.recordOffset = offset
-	table := im.offsets
 	if producer.Transactional {
-		if table = im.pending[producer.ID]; table == nil {
-			table = offsetTable{}
-			im.pending[producer.ID] = table
+		if im.pending[producer.ID] == nil {
+			im.pending[producer.ID] = offsetTable{}
 		}
+		im.pending[producer.ID].put(key, v)
+		return nil
 	}
-	table.put(key, v)
+	im.putOffset(key, v)
 	return nil
 }
 
@@ -154,7 +160,7 @@ func (im *image) endTransaction(producerID int64, commit bool) {
 		for _, k := range pending.keys(groupID) {
 			v, _ := pending.get(k)
 			if old, ok := im.offsets.get(k); !ok || v.recordOffset > old.recordOffset {
-				im.offsets.put(k, v)
+				im.putOffset(k, v)
 			}
 		}
 	}

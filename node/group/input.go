@@ -40,6 +40,9 @@ type Record = kind.Record
 type Append struct {
 	Token   uint64
 	Records []Record
+	// Creator is the principal to which the records' group is charged, or "". It is to be stored beside the last
+	// record that has a value, and passed to Apply in the Producer.
+	Creator string
 	// Transaction is the records' transaction, or nil outside of transactions. Marker is set for the end of a
 	// transaction.
 	Transaction *Transaction

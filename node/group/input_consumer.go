@@ -20,6 +20,8 @@ type ConsumerHeartbeatRequest struct {
 	// Visible selects the topics that regular expressions may match if this request triggers their
 	// evaluation; nil means all.
 	Visible func(name string) bool
+	// Principal is set by SetPrincipal.
+	Principal string
 }
 
 // ConsumerHeartbeatResponse is the response to a heartbeat. On an error the other fields are empty.

@@ -33,6 +33,8 @@ type JoinRequest struct {
 	Reason string
 	// Sole skips the initial rebalance delay, for a member that no other will join.
 	Sole bool
+	// Principal is set by SetPrincipal.
+	Principal string
 }
 
 // JoinResponse is sent once the next generation is formed. On an error Generation is -1.

@@ -23,6 +23,8 @@ type OffsetCommitRequest struct {
 	Topics      []CommitTopic
 	// KeepOwner is for a mirror's correction of offsets, which must not count as the commit of a local consumer.
 	KeepOwner bool
+	// Principal is set by SetPrincipal.
+	Principal string
 }
 
 // Transaction identifies a producer's transaction. Handle is the caller's own data, returned with the append.

@@ -6,11 +6,12 @@ import "fmt"
 type journal struct {
 	*call
 	inFlight
-	image image
+	image   image
+	charges charges
 }
 
 func newJournal(c *call) *journal {
-	return &journal{call: c, inFlight: newInFlight(), image: newImage()}
+	return &journal{call: c, inFlight: newInFlight(), image: newImage(), charges: newCharges()}
 }
 
 // append hands out a batch that concerns these groups. One of the functions, which may be nil, runs when its fate is
@@ -24,6 +25,9 @@ func (j *journal) hand(f flight) {
 	a := Append{Token: j.add(f), Records: f.records, Transaction: f.transaction}
 	if f.ends != nil {
 		a.Marker = f.ends.Marker
+	}
+	if len(f.groups) == 1 { // a batch for several groups has only tombstones
+		a.Creator = j.charges.groups[f.groups[0]].creator
 	}
 	j.out.Appends = append(j.out.Appends, a)
 }

@@ -12,6 +12,8 @@ import (
 type KindRequest struct {
 	GroupID string
 	Body    kind.Request
+	// Principal is set by SetPrincipal.
+	Principal string
 }
 
 // KindResponse has an error, or the Body that the request type documents.

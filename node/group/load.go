@@ -7,11 +7,16 @@ import (
 
 // load makes the live groups from the image.
 func (c *Coordinator) load() {
-	for _, id := range c.journal.image.groupIDs() {
+	ids := c.journal.image.groupIDs()
+	for _, id := range ids {
 		c.loadOne(id)
 	}
 	for _, g := range c.journal.image.kinds.all() {
 		c.kinds.load(g)
+	}
+	// An aborted transaction leaves a creator without a group.
+	for _, id := range append(ids, sortedKeys(c.journal.charges.groups)...) {
+		c.recharge(id)
 	}
 }
 

@@ -64,6 +64,7 @@ func (w *world) ask(r Request) uint64 {
 }
 
 func (w *world) handle(out Output) {
+	w.checkCharges()
 	w.open, w.work = append(w.open, out.Appends...), append(w.work, out.Work...)
 	for _, r := range out.Replies {
 		request, ok := w.asked[r.Tag]

@@ -9,6 +9,7 @@ import (
 
 	"millrace/net/wire"
 	"millrace/node"
+	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/sim"
 	"millrace/sim/client"
@@ -24,6 +25,8 @@ type simBrokers struct {
 	h       host.Host   // the client's
 	c       *client.Client
 	racks   bool // from its next start on, each broker is in a rack of its own
+	// plain gives each broker, from its next start on, a listener that requires SASL PLAIN.
+	plain bool
 	// log, if not nil, takes the log of the brokers that start afterwards.
 	log *slog.Logger
 }
@@ -76,6 +79,9 @@ func (x *simBrokers) driveFrom(name string, timeout time.Duration, run func() er
 func (x *simBrokers) configOf(i int) node.Config {
 	c := x.config
 	c.Listen, c.NodeID = x.listens[i], int32(i+1)
+	if x.plain {
+		c.Listeners = []node.Listener{{Name: "SASL_PLAINTEXT", Protocol: config.SASLPlaintext, Listen: c.Listen}}
+	}
 	if x.racks {
 		c.Rack = fmt.Sprint("r", i+1)
 	}

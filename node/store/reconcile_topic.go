@@ -14,7 +14,7 @@ import (
 // compare applies the differences between the last compared image and this one: it updates partition settings, and
 // plans creations and drops.
 func (r *reconciler) compare(image *catalog.Image) {
-	all := topicDefaultsChanged(r.image, image, r.set.o.Node)
+	all := topicDefaultsChanged(r.image, image, r.set.o.Node) || r.image.Namespaces != image.Namespaces
 	if all {
 		for t := range r.set.LocalTopics(image).Stored {
 			r.configure(image, t)

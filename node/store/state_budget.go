@@ -37,7 +37,8 @@ func (s *Set) limitState() func() {
 	}
 }
 
-// LargestState returns the partition with the most state of one kind. Used is 0 if no shard has reported any.
+// LargestState returns the partition with the most state of one kind, among those that refuse more if any does. Used
+// is 0 if no shard has reported any.
 func (s *Set) LargestState(kind shard.StateKind) shard.PartitionState {
 	largest := shard.PartitionState{Kind: kind}
 	deadline := s.host.Clock.Now().Add(largestStateTimeout)
@@ -46,7 +47,7 @@ func (s *Set) LargestState(kind shard.StateKind) shard.PartitionState {
 		if !running {
 			continue
 		}
-		if found, _ := background.AwaitUntil(s.tasks, response, deadline); found.Used > largest.Used {
+		if found, _ := background.AwaitUntil(s.tasks, response, deadline); found.Precedes(largest) {
 			largest = found
 		}
 	}

@@ -66,7 +66,7 @@ var (
 		Name: "state-filling", Severity: Warning,
 		Meaning: "The producers, segments, aborted transactions, remote extents and queues of a broker's partitions " +
 			"take over 60% of their limit.",
-		Cause: "from 75% on, the partitions with the most state refuse more of it",
+		Cause: "from 75% on, the namespaces and topics that hold the most state are refused more of it",
 		Action: "reuse producers, or lower producer.id.expiration.ms; for other state, shorten the retention of " +
 			"{topic}, raise a small segment.bytes or segment.ms, or delete unused share groups; " +
 			"or add memory, WAL space or brokers (docs/state-limits.md)",
@@ -75,8 +75,8 @@ var (
 		Name: "coordinator-filling", Severity: Warning,
 		Meaning: "The groups or transactional ids that a broker coordinates take over 60% of the memory " +
 			"that they can have.",
-		Cause: "at 100% the broker refuses new ones, which stops every application that needs one, " +
-			"such as a running Flink job",
+		Cause: "from 100% on, the principals that hold the most are refused new ones, which stops each of their " +
+			"applications that needs one, such as a running Flink job",
 		Action: "reuse transactional ids, delete unused groups, lower transactional.id.expiration.ms or " +
 			"offsets.retention.minutes with `millrace config alter brokers`, or raise the memory limit " +
 			"(docs/state-limits.md)",

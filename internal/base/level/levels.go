@@ -47,6 +47,7 @@ const Finish = "millrace cluster upgrade --finish"
 var brings = [Newest + 1][]string{
 	Fourteen: {
 		"concurrent requests of the old AlterConfigs API that leave one set of configs",
+		"groups and transactional ids that stay charged to their creator when their coordinator changes",
 	},
 }
 

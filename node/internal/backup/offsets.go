@@ -69,7 +69,13 @@ func (l offsetLimits) applyToBatch(h *batch.Header, one []byte, coders *batch.Co
 		return nil, false, nil
 	}
 	if err := readBatch(one, coders, func(r *batch.Record) {
-		records = append(records, batch.Record{Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)})
+		kept := batch.Record{
+			Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value),
+		}
+		for _, h := range r.Headers { // one names the group's creator
+			kept.Headers = append(kept.Headers, batch.RecordHeader{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)})
+		}
+		records = append(records, kept)
 	}); err != nil {
 		return nil, false, err
 	}

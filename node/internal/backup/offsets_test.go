@@ -28,6 +28,7 @@ func commitRecord(t *testing.T, partition int32, offset int64) batch.Record {
 
 func TestOffsetLimits(t *testing.T) {
 	records := []batch.Record{commitRecord(t, 0, 200), commitRecord(t, 1, 200), commitRecord(t, 0, 99), commitRecord(t, 0, -1)}
+	records[2].Headers = []batch.RecordHeader{{Key: []byte("creator"), Value: []byte("User:alice")}}
 	header := batch.Header{BaseOffset: 10, Attributes: batch.TransactionalBit, ProducerID: 7}
 	batches, err := batch.Encode(nil, header, records, nil)
 	if err == nil {
@@ -44,11 +45,17 @@ func TestOffsetLimits(t *testing.T) {
 		return readBatch(one, nil, func(r *batch.Record) {
 			o, _ := group.ReadOffset(group.Record{Key: r.Key, Value: r.Value})
 			got = append(got, fmt.Sprintf("%d: partition %d at %d", r.Offset, o.Partition, o.Offset))
+			for _, h := range r.Headers {
+				got = append(got, fmt.Sprintf("%s=%s", h.Key, h.Value))
+			}
 		})
 	}); err != nil {
 		t.Fatal(err)
 	}
-	want := []string{"10: partition 0 at 100", "11: partition 1 at 200", "12: partition 0 at 99", "13: partition 0 at -1"}
+	want := []string{
+		"10: partition 0 at 100", "11: partition 1 at 200", "12: partition 0 at 99", "creator=User:alice",
+		"13: partition 0 at -1",
+	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -33,6 +33,12 @@
 // A deposed leader may not know that it was deposed. Responses for which [Kind] requires it therefore wait
 // until a quorum confirms the leadership (confirm.go).
 //
+// # Memory
+//
+// A machine charges each group or transactional id to the principal that created it ([Sized]). The task refuses a
+// request before the machine sees it, so applying never refuses (budget.go). From feature level 14 the creator is the
+// value of the record header "creator" (creator.go, decision 154).
+//
 // # External work
 //
 // A machine may need work other than appends, such as a marker in another partition or an ID from the

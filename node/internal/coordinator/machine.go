@@ -97,8 +97,8 @@ type Kind[Q, A any] struct {
 	// even from a leader that was deposed without knowing it. If Prove is nil, no response requires
 	// confirmation.
 	Prove func(answer A) bool
-	// Budget, if not nil, limits the memory of the machines, which must be Sized. It never removes state, and a new
-	// coordinator loads all of its partition.
+	// Budget, if not nil, limits the memory of the machines, which must be Sized. It refuses the principals that hold
+	// the most. It never removes state, and a new coordinator loads all of its partition.
 	Budget *statememory.Account
 	// ClockLead, if not nil, returns Now.LeadMillis for a reading of the wall clock.
 	ClockLead func(wall time.Time) time.Duration

@@ -35,7 +35,8 @@ type task[Q, A any] struct {
 	tag      uint64
 	open     []openAppend  // in order
 	proofs   []proof[Q, A] // in order
-	charged  int64         // its share of Kind.Budget
+	// charged is its share of Kind.Budget, by principal.
+	charged map[string]int64
 	// told is why the partition could not be loaded, as the log has it.
 	told string
 }
@@ -50,7 +51,7 @@ type openAppend struct {
 func newTask[Q, A any](s *Service[Q, A], topic catalog.ID, index int32) *task[Q, A] {
 	w := s.host.Tasks.NewWaiter()
 	return &task[Q, A]{host: s.host, cluster: s.cluster, kind: &s.kind, topic: topic, index: index, waiter: w,
-		limited: s.limited,
+		limited: s.limited, charged: map[string]int64{},
 		partition: &partition[Q, A]{
 			inbox:  host.NewQueue[arrival[Q, A]](s.host.Tasks, 1024, w),
 			ended:  host.NewFuture[struct{}](s.host.Tasks),
@@ -170,8 +171,8 @@ func (t *task[Q, A]) leads() bool {
 func (t *task[Q, A]) lead() bool {
 	t.at.Shard.Watch(t.waiter)
 	defer t.at.Shard.Unwatch(t.waiter)
-	t.charge(true)
-	defer t.charge(false)
+	t.charge()
+	defer t.release()
 	for {
 		arrived, more := t.partition.inbox.Drain(nil)
 		if !more || !t.leads() {
@@ -190,7 +191,7 @@ func (t *task[Q, A]) lead() bool {
 		}
 		t.settle()
 		t.conclude()
-		t.charge(true)
+		t.charge()
 		if now := t.now(); t.machine.Deadline() <= now.Instant {
 			t.handle(t.machine.Expire(now))
 			continue
@@ -205,7 +206,6 @@ func (t *task[Q, A]) lead() bool {
 func (t *task[Q, A]) take(a arrival[Q, A]) {
 	switch {
 	case a.answer != nil && t.exceedsBudget(a.request):
-		t.kind.logRefusal(t.limited)
 		a.answer.Set(t.kind.Refusal(a.request, wire.ErrCoordinatorLoadInProgress))
 	case a.answer != nil:
 		t.tag++

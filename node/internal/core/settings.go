@@ -198,7 +198,7 @@ func (s *Settings) ConfiguredSettings(image *catalog.Image, t *catalog.Topic) sh
 		table := config.TableOf(t.Configs)
 		out.TableHoldBytes, out.TableWaitMs = table.HoldBytes, table.DeletionWait.Milliseconds()
 	}
-	out.ReadOnly = image.ReadOnly(t)
+	out.ReadOnly, out.Holder = image.ReadOnly(t), stateHolder(image, t)
 	if c.Delete && !c.RetentionPaused && out.ReadOnly == "" { // a mirror follows the log start of its source
 		out.Retention = partition.RetentionConfig{RetentionMs: c.RetentionMs, RetentionBytes: c.RetentionBytes}
 	}

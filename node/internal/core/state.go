@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"millrace/internal/api/health"
+	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/internal/statememory"
 	"millrace/node/shard"
@@ -50,7 +51,24 @@ func (b *Broker) stateProblem(image *catalog.Image, largest shard.PartitionState
 	if largest.Refusing {
 		message += ", and refuses more while this broker leads it"
 	}
-	return health.StateFilling.Problem(subject, message)
+	return health.StateFilling.Problem(subject, message+"; "+budget.DescribeLargest())
+}
+
+// stateHolder returns the holder to which the state of a topic's partitions is charged.
+func stateHolder(image *catalog.Image, t *catalog.Topic) string {
+	if n := image.NamespaceOf(t.Name); n != nil {
+		return "namespace " + n.Prefix
+	}
+	return "topic " + t.Name
+}
+
+// NameLargestHolders adds the largest holders to the message of a refusal at a limit on state. They are other teams'
+// topics and principals, so the client needs the permission that the health report needs.
+func (c *Request) NameLargestHolders(message string, limit interface{ DescribeLargest() string }) string {
+	if !c.Allowed(OnCluster(access.Describe)) {
+		return message
+	}
+	return message + "; " + limit.DescribeLargest()
 }
 
 // CoordinatorProblems reports that the coordinators of an internal topic approach their memory limit.
@@ -62,8 +80,9 @@ func (b *Broker) CoordinatorProblems(budget *statememory.Account, topic, state s
 	message := fmt.Sprintf("the %s on broker %d take %.0f%% of the %d MiB that they can have",
 		state, id, 100*used, budget.Limit()>>20)
 	if used >= 1 {
-		message += ", so it refuses new ones"
+		message += ", so it refuses new ones to the principals that hold the most"
 	}
+	message += "; " + budget.DescribeLargest()
 	return []health.Problem{health.CoordinatorFilling.Problem(health.Subject{Broker: &id, Topic: topic}, message)}
 }
 

@@ -45,6 +45,7 @@ func (s *Service) ask(c *core.Request, groupID string, r group.Request) *host.Fu
 	if code := s.admitRequest(c, r); code != wire.ErrNone {
 		return host.Done(s.broker.Host.Tasks, heldResponse(c.Client.SoftwareName, r, code))
 	}
+	group.SetPrincipal(r, c.Principal.User())
 	return all.Ask(group.PartitionOf(groupID, int32(all.Len())), r)
 }
 
@@ -59,7 +60,25 @@ func WriteGroup[R group.Response](s *Service, c *core.Request, groupID string, r
 	if !ok {
 		answer = group.ErrorResponse(r, wire.ErrCoordinatorNotAvailable)
 	}
+	switch a := answer.(type) {
+	case *group.ConsumerHeartbeatResponse:
+		a.ErrorMessage = s.explainRefusal(c, a.Error, a.ErrorMessage)
+	case *group.KindResponse:
+		a.ErrorMessage = s.explainRefusal(c, a.Error, a.ErrorMessage)
+	}
 	return answer.(R)
+}
+
+// explainRefusal returns the message of a response, or the reason if the memory limit has refused a new group. The
+// responses of the older APIs have no field for it.
+func (s *Service) explainRefusal(c *core.Request, code wire.ErrorCode, message string) string {
+	principal := c.Principal.User()
+	if code != wire.ErrCoordinatorLoadInProgress || message != "" || !s.budget.RefusesNew(principal) {
+		return message
+	}
+	held := s.budget.Holders().Describe(principal, s.budget.Limit())
+	message = "the broker's groups are at their memory limit (" + held + "): see `millrace cluster health`"
+	return c.NameLargestHolders(message, s.budget)
 }
 
 // readGroup is a linearizable read: it passes a ReadIndex on the group's partition before it asks the coordinator. A deposed

@@ -6,8 +6,6 @@ import (
 	"millrace/node/config"
 	"millrace/node/group"
 	"millrace/node/group/kind"
-	"millrace/node/group/sharegroup"
-	"millrace/node/group/streamsgroup"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 )
@@ -79,15 +77,4 @@ func (s *Service) protocolDisabled(name string) string {
 		return ""
 	}
 	return "The " + name + " protocol is not in group.coordinator.rebalance.protocols."
-}
-
-// Creates implements coordinator.Sized for groups of all types.
-func (m *groupMachine) Creates(r group.Request) bool {
-	if q, ofKind := r.(*group.KindRequest); ofKind {
-		switch q.Body.(type) {
-		case *sharegroup.Heartbeat, *streamsgroup.Heartbeat:
-			return !m.Has(q.GroupID)
-		}
-	}
-	return m.Coordinator.Creates(r)
 }

@@ -17,10 +17,13 @@ type groupMachine struct {
 	image  *catalog.Image // the last image that was checked for deleted topics
 	own    uint64         // tag of the last internal request
 	report coordinator.Report
+	// creators reads the headers of the replayed records.
+	creators coordinator.Creators
 }
 
 func (s *Service) newMachine(image *catalog.Image, report coordinator.Report) coordinator.Machine[group.Request, group.Response] {
-	return &groupMachine{service: s, Coordinator: group.New(s.groupConfig(image), s.broker.Host.Random), own: ownTags, report: report}
+	return &groupMachine{service: s, Coordinator: group.New(s.groupConfig(image), s.broker.Host.Random), own: ownTags,
+		report: report, creators: coordinator.Creators{}}
 }
 
 // ownTags is above the tags of all client requests.
@@ -34,7 +37,7 @@ func (m *groupMachine) Apply(h *batch.Header, r *batch.Record) error {
 		m.ApplyMarker(h.ProducerID, len(r.Key) == 4 && r.Key[3] == 1)
 		return nil
 	}
-	producer := group.Producer{ID: h.ProducerID, Transactional: h.Transactional()}
+	producer := group.Producer{ID: h.ProducerID, Transactional: h.Transactional(), Creator: m.creators.Of(r)}
 	return m.Coordinator.Apply(r.Offset, producer, group.Record{Key: r.Key, Value: r.Value})
 }
 
@@ -130,6 +133,7 @@ func (m *groupMachine) output(from group.Output) groupOutput {
 			records[i] = batch.Record{Key: r.Key, Value: r.Value}
 		}
 		next := coordinator.Append{Token: a.Token, Records: records}
+		next.NameCreator(m.image, a.Creator)
 		if t := a.Transaction; t != nil {
 			next.Transaction = &coordinator.Transaction{ProducerID: t.ProducerID, Epoch: t.Epoch, Transaction: t.Handle.(shard.Transaction)}
 		}

@@ -75,6 +75,8 @@ func (p *produceRun) Finish() wire.Message {
 				a.BaseOffset, a.LogAppendTimeMs, a.LogStartOffset = result.BaseOffset, result.LogAppendTime, result.LogStart
 			} else if part.code == shard.OffsetConflict {
 				a.BaseOffset = result.BaseOffset
+			} else if result.AtStateLimit {
+				part.message = p.req.NameLargestHolders(part.message, b.Store.StateBudget())
 			}
 		}
 		if part.code != wire.ErrNone {

@@ -2,6 +2,8 @@
 //
 // Each owner has a share, which it can always fill, and may borrow what the others leave of theirs. Nothing is evicted
 // to return borrowed memory, so all state can exceed the sum of the shares by what was borrowed, which is limited.
+//
+// A [Ledger] divides an owner's limit among the namespaces, topics or principals that hold the state.
 package statememory
 
 import "millrace/node/host"
@@ -28,6 +30,8 @@ func maxBorrowed(memory int64) int64 { return max(memory/8-24<<20, memory/32) }
 type Pool struct {
 	memory int64
 	used   [owners]*host.Counter
+	// holders divide used.
+	holders [owners]*Ledger
 }
 
 // New returns the pool of a broker with a memory limit. For 0 it returns nil.
@@ -37,7 +41,7 @@ func New(t host.Tasks, memory int64) *Pool {
 	}
 	p := &Pool{memory: memory}
 	for o := range owners {
-		p.used[o] = host.NewCounter(t)
+		p.used[o], p.holders[o] = host.NewCounter(t), NewLedger(t)
 	}
 	return p
 }
@@ -58,8 +62,34 @@ type Account struct {
 	owner Owner
 }
 
-// Add changes the bytes that the owner uses.
-func (a *Account) Add(bytes int64) { a.pool.used[a.owner].Add(bytes) }
+// Add changes the bytes that the owner uses for a holder.
+func (a *Account) Add(holder string, bytes int64) {
+	a.pool.used[a.owner].Add(bytes)
+	a.Holders().Add(holder, bytes)
+}
+
+// Holders returns the owner's usage by holder.
+func (a *Account) Holders() *Ledger { return a.pool.holders[a.owner] }
+
+// DescribeLargest is Ledger.DescribeLargest for the owner's limit.
+func (a *Account) DescribeLargest() string { return a.Holders().DescribeLargest(a.Limit()) }
+
+// RefusesNew reports whether a principal must not create a group or a transactional id. Its band lies above the limit,
+// so that a single principal can fill all of it. A nil Account refuses nothing.
+func (a *Account) RefusesNew(principal string) bool { return a.refuses(principal, 0) }
+
+// RefusesGrowth reports whether the existing groups of a principal must not gain offsets. It begins in the middle of
+// the band of RefusesNew, so that the groups which were admitted last can still store theirs.
+func (a *Account) RefusesGrowth(principal string) bool { return a.refuses(principal, 1) }
+
+func (a *Account) refuses(principal string, halfReserves int64) bool {
+	if a.Used() < 1 {
+		return false
+	}
+	limit := a.Limit()
+	reserve := limit / reserveDivisor
+	return a.Holders().Stops(principal, Band{From: limit + halfReserves*reserve/2, To: limit + reserve, Limit: limit})
+}
 
 // Share returns the bytes that the owner may use whatever the others do.
 func (a *Account) Share() int64 { return a.pool.share(a.owner) }

@@ -1,6 +1,7 @@
 package statememory
 
 import (
+	"sync"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -12,6 +13,8 @@ import (
 type oneTask struct{ host.Tasks }
 
 func (oneTask) Yield() {}
+
+func (oneTask) NewLocker() sync.Locker { return new(sync.Mutex) }
 
 // newPool returns a pool whose shares are 128, 128 and 32 MiB, and of which 104 may be borrowed.
 func newPool() *Pool { return New(oneTask{}, 1<<30) }
@@ -28,7 +31,7 @@ func TestOwnersBorrowWhatTheOthersLeave(t *testing.T) {
 		pool := newPool()
 		var got [owners]int64
 		for o := range owners {
-			pool.Account(o).Add(c.used[o] << 20)
+			pool.Account(o).Add("", c.used[o]<<20)
 		}
 		for o := range owners {
 			got[o] = pool.Account(o).Limit() >> 20
@@ -46,7 +49,7 @@ func TestFloodsInAnyOrderStayWithinTheHeap(t *testing.T) {
 			o := Owner(rapid.IntRange(0, int(owners)-1).Draw(t, "owner"))
 			account, used := pool.Account(o), pool.used[o].Peek()
 			change := min(rapid.Int64Range(-used, 1<<30).Draw(t, "change"), max(account.Limit()-used, 0))
-			account.Add(change)
+			account.Add("", change)
 			total += change
 			if want := int64(392 << 20); total > want {
 				t.Fatalf("got %d bytes in use, want at most %d", total, want)

@@ -28,7 +28,8 @@ func (s *Service) initProducerID(c *core.Request, q *wire.InitProducerIdRequest)
 		return a
 	case q.TransactionalId != nil:
 		r := &txn.InitRequest{ID: *q.TransactionalId, Timeout: time.Duration(q.TransactionTimeoutMs) * time.Millisecond,
-			ProducerID: q.ProducerId, Epoch: q.ProducerEpoch, Connection: c.Connection.ID()}
+			ProducerID: q.ProducerId, Epoch: q.ProducerEpoch, Connection: c.Connection.ID(),
+			Principal: c.Principal.User()}
 		answer := s.transact(c, r.ID, r)
 		a.ErrorCode, a.ProducerId, a.ProducerEpoch = fencedError(c, answer.Error, 4), answer.ProducerID, answer.Epoch
 		return a

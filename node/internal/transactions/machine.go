@@ -24,6 +24,7 @@ type txnMachine struct {
 	comparer *comparer
 	// nextPrune is when the receipts of deleted topics are next discarded.
 	nextPrune host.Instant
+	creators  coordinator.Creators
 }
 
 type txnOutput = coordinator.Output[txn.Response]
@@ -40,14 +41,14 @@ type confirmed bool
 
 func (s *Service) newMachine(image *catalog.Image, report coordinator.Report) coordinator.Machine[txn.Request, txn.Response] {
 	return &txnMachine{Coordinator: txn.New(s.config(image), s.producerIDs.next), service: s, report: report,
-		image: image, ended: host.NewFuture[struct{}](s.broker.Host.Tasks)}
+		image: image, ended: host.NewFuture[struct{}](s.broker.Host.Tasks), creators: coordinator.Creators{}}
 }
 
 func (m *txnMachine) Apply(h *batch.Header, r *batch.Record) error {
 	if h.Control() {
 		return nil
 	}
-	return m.Coordinator.Apply(r.Key, r.Value)
+	return m.Coordinator.Apply(r.Key, r.Value, m.creators.Of(r))
 }
 
 func (m *txnMachine) Elect(now coordinator.Now, _ *catalog.Image, epoch int32) txnOutput {
@@ -123,6 +124,7 @@ func (m *txnMachine) output(from txn.Output) txnOutput {
 		for _, r := range a.Records {
 			next.Records = append(next.Records, batch.Record{Key: r.Key, Value: r.Value})
 		}
+		next.NameCreator(m.image, a.Creator)
 		for _, r := range a.Receipts {
 			next.Records = append(next.Records, batch.Record{Key: r.Key, Value: r.Value})
 			next.Allowance += len(r.Key) + len(r.Value) + recordOverhead

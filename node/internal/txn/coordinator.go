@@ -38,8 +38,8 @@ type Coordinator struct {
 	// Of the call under way.
 	now Now
 	out Output
-	// measured caches the work of StateBytes.
-	measured measuredIDs
+	// charges is the next result of TakeCharges.
+	charges map[string]int64
 }
 
 // live is what only the leader knows of a transactional id.
@@ -78,8 +78,8 @@ func New(c Config, newID func() int64) *Coordinator {
 		generated: map[string]generatedID{}, future: map[string]futureUpdate{}, receipts: map[Place]receipt{}}
 }
 
-// Apply applies a record of the log.
-func (c *Coordinator) Apply(key, value []byte) error {
+// Apply applies a record of the log, with the creator that was stored beside it.
+func (c *Coordinator) Apply(key, value []byte, creator string) error {
 	if isReceiptKey(key) {
 		return c.applyReceipt(key, value)
 	}
@@ -88,12 +88,13 @@ func (c *Coordinator) Apply(key, value []byte) error {
 		return err
 	}
 	if value == nil {
-		delete(c.known, id)
+		c.store(id, nil)
 		return nil
 	}
 	r, err := decodeValue(value)
 	if err == nil {
-		c.known[id] = r
+		r.creator = creator
+		c.store(id, r)
 	}
 	return err
 }
@@ -161,13 +162,11 @@ func (c *Coordinator) Committed(now Now, token uint64) Output {
 		return c.end()
 	}
 	previous := c.known[f.id]
+	c.store(f.id, f.next)
 	if f.next == nil {
-		delete(c.known, f.id)
 		delete(c.future, f.id)
 		delete(c.newest, f.id)
 		delete(c.generated, f.id)
-	} else {
-		c.known[f.id] = f.next
 	}
 	if f.tag != 0 {
 		c.reply(f.tag, f.reply)
@@ -331,7 +330,7 @@ func (c *Coordinator) append(id string, next *record, tag uint64, reply Response
 			c.refuse(tag, wire.ErrInvalidRequest) // the id is longer than its field can say
 			return
 		}
-		a.Records = []Record{record}
+		a.Records, a.Creator = []Record{record}, next.creator
 	}
 	c.token++
 	a.Token = c.token

@@ -22,7 +22,7 @@
 // # Usage
 //
 //	c := txn.New(config, newID)
-//	for each record of the partition's log { c.Apply(key, value) }
+//	for each record of the partition's log { c.Apply(key, value, creator) }
 //	out := c.Elect(now, leaderEpoch)
 //
 //	out = c.Step(now, tag, request) · c.Expire(now) · c.Committed(now, token) · c.Failed(now, token, code)

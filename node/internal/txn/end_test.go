@@ -150,7 +150,7 @@ func askIn(t *testing.T, state State, request Request) []Reply {
 		t.Fatal(err)
 	}
 	c := New(DefaultConfig(), func() int64 { return 9 })
-	if err := c.Apply(stored.Key, stored.Value); err != nil {
+	if err := c.Apply(stored.Key, stored.Value, ""); err != nil {
 		t.Fatal(err)
 	}
 	now := Now{Instant: host.Instant(1), WallMillis: 1}

@@ -45,6 +45,8 @@ type InitRequest struct {
 	Epoch      int16
 	// Connection numbers the client's connection; later connections have higher numbers.
 	Connection int64
+	// Principal becomes the creator of an ID that has none.
+	Principal string
 }
 
 // JoinRequest adds partitions to the transaction, starting it if necessary.
@@ -141,6 +143,8 @@ type Record struct{ Key, Value []byte }
 type Append struct {
 	Token   uint64
 	Records []Record
+	// Creator is to be stored beside the last of Records, and passed to Apply.
+	Creator string
 	// Receipts are further records of the batch. They do not count towards max.message.bytes.
 	Receipts []Record
 }

@@ -49,18 +49,20 @@ func compare(a, b Partition) int {
 
 // record is what the log says of a transactional id. It never changes.
 type record struct {
+	// creator is the principal to which the id is charged, or "" if it is unknown. It is stored beside the value.
+	creator  string
 	producer int64
 	epoch    int16
+	// client is 2 when the transaction's client speaks the second version of the protocol.
+	client int16
+	state  State
 	// lastEpoch is the epoch of which this one is the continuation, by the same instance of the producer; -1 when there is none.
 	// previous is the producer id that it belongs to when the id has changed with it, else -1.
 	lastEpoch int16
 	previous  int64
 	// next is the producer id that takes over with epoch 0 when the transaction is complete, else -1.
-	next int64
-	// client is 2 when the transaction's client speaks the second version of the protocol.
-	client       int16
-	timeout      int32 // milliseconds
-	state        State
+	next         int64
+	timeout      int32       // milliseconds
 	partitions   []Partition // sorted
 	updated      int64       // milliseconds since 1970
 	startedMilli int64       // -1: none

@@ -123,6 +123,10 @@ func (c *Coordinator) init(id string, r *record, tag uint64, q *InitRequest) boo
 			next.lastEpoch = r.epoch
 		}
 	}
+	next.creator = q.Principal
+	if r != nil && r.creator != "" {
+		next.creator = r.creator
+	}
 	c.newest[id] = q.Connection
 	next.timeout, next.updated = int32(q.Timeout/time.Millisecond), c.now.WallMillis
 	c.append(id, next, tag, Response{ProducerID: next.producer, Epoch: next.epoch})

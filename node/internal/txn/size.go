@@ -8,23 +8,45 @@ const (
 	nameCopies = 3
 )
 
-// measuredIDs is the number of transactional ids and the length of their names, as of the last count.
-type measuredIDs struct{ ids, nameBytes int }
-
-// StateBytes estimates the coordinator's memory. It reads all names only when their number has changed by an eighth.
-func (c *Coordinator) StateBytes() int64 {
-	n, m := len(c.known), &c.measured
-	if max(n-m.ids, m.ids-n) > m.ids/8 {
-		*m = measuredIDs{ids: n}
-		for id := range c.known {
-			m.nameBytes += len(id)
-		}
+// store replaces the record of a transactional id, or removes it for nil, and charges the id to its creator.
+func (c *Coordinator) store(id string, next *record) {
+	previous := c.known[id]
+	if next == nil {
+		delete(c.known, id)
+	} else {
+		c.known[id] = next
 	}
-	return int64(n)*idBytes + nameCopies*int64(m.nameBytes)
+	if previous == nil || next == nil || previous.creator != next.creator {
+		bytes := int64(idBytes + nameCopies*len(id))
+		c.charge(previous, -bytes)
+		c.charge(next, bytes)
+	}
 }
 
-// Creates reports whether a request would add a transactional id.
-func (c *Coordinator) Creates(r Request) bool {
-	q, initializes := r.(*InitRequest)
-	return initializes && c.known[q.ID] == nil
+func (c *Coordinator) charge(r *record, bytes int64) {
+	if r == nil {
+		return
+	}
+	if c.charges == nil {
+		c.charges = map[string]int64{}
+	}
+	c.charges[r.creator] += bytes
+	if c.charges[r.creator] == 0 {
+		delete(c.charges, r.creator)
+	}
+}
+
+// TakeCharges returns by how much the memory of each creator's transactional ids has changed since the last call.
+func (c *Coordinator) TakeCharges() map[string]int64 {
+	charges := c.charges
+	c.charges = nil
+	return charges
+}
+
+// Creates reports whether a request would add a transactional id, and for which principal.
+func (c *Coordinator) Creates(r Request) (principal string, creates bool) {
+	if q, initializes := r.(*InitRequest); initializes {
+		return q.Principal, c.known[q.ID] == nil
+	}
+	return "", false
 }

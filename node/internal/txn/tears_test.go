@@ -18,7 +18,7 @@ func electFrom(t *testing.T, log ...Append) *story {
 	s := &story{c: New(DefaultConfig(), func() int64 { return 7 }), now: Now{WallMillis: 5}}
 	for _, a := range log {
 		for _, r := range a.Receipts {
-			if err := s.c.Apply(r.Key, r.Value); err != nil {
+			if err := s.c.Apply(r.Key, r.Value, ""); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -153,7 +153,7 @@ func (w *world) elect() {
 	w.pending = nil
 	w.c = New(w.config(), w.newID)
 	for _, r := range w.log {
-		if err := w.c.Apply(r.Key, r.Value); err != nil {
+		if err := w.c.Apply(r.Key, r.Value, ""); err != nil {
 			fail("%v", err)
 		}
 	}

@@ -29,6 +29,8 @@ type Result struct {
 	Times Times
 	// AwaitedBucket is set if the commit has waited for the route through the bucket.
 	AwaitedBucket bool
+	// AtStateLimit is set if the StateBudget has caused the error.
+	AtStateLimit bool
 }
 
 // Pending is the future result of a request. It may never be set, if the node stops or loses leadership without

@@ -35,6 +35,8 @@ type Settings struct {
 	LossAllowed bool
 	// Internal is set if only coordinators write to the topic. It may grow when the disk is nearly full.
 	Internal bool
+	// Holder names the namespace or the topic to which the StateBudget charges the partition.
+	Holder string
 }
 
 // DefaultSettings returns Kafka's defaults: segments roll at 1 GiB or after a week, and records are retained for a
@@ -69,6 +71,7 @@ func (s *Partitions) configure(id partition.ID, c Settings) {
 	s.settings[id] = c
 	if p := s.byID[id]; p != nil {
 		p.settings = c
+		s.o.State.changeHolder(p)
 	}
 }
 

@@ -75,7 +75,9 @@ func (s stateBytes) stops(k StateKind, own, limit int64) bool {
 
 // stateCharge is what the StateBudget counts for one partition.
 type stateCharge struct {
-	bytes [stateResources]stateBytes
+	// holder is Settings.Holder.
+	holder string
+	bytes  [stateResources]stateBytes
 	// large is set for the kinds that have reached their guaranteed size.
 	large [StateKinds]bool
 	// expired is the part of ProducerState that expired producers take, in each resource.
@@ -113,6 +115,8 @@ type StateBudget struct {
 	memory *statememory.Account
 	// used has an element for each resource that is limited.
 	used [][StateKinds]*host.Counter
+	// holders divide the usage of those resources by Settings.Holder.
+	holders [stateResources]*statememory.Ledger
 	// decoded counts the producers that are kept in decoded form.
 	decoded *host.Counter
 	// expired is the sum of stateCharge.expired.
@@ -126,8 +130,11 @@ func NewStateBudget(t host.Tasks, walBytes int64, memory *statememory.Account) *
 	b := &StateBudget{walBytes: walBytes, memory: memory, decoded: host.NewCounter(t), Refused: host.NewCounter(t)}
 	b.expired = host.NewCounter(t)
 	b.used = make([][StateKinds]*host.Counter, stateResources)
+	b.holders[inWAL] = statememory.NewLedger(t)
 	if memory == nil {
 		b.used = b.used[:inMemory]
+	} else {
+		b.holders[inMemory] = memory.Holders()
 	}
 	for r := range b.resources() {
 		for k := range StateKinds {
@@ -213,18 +220,23 @@ func (b *StateBudget) tooManyExpired() bool {
 	return b.expired.Peek() > limit/expiredDivisor
 }
 
-// exceededBy reports whether a partition's state of one kind must stop growing.
+// exceededBy reports whether a partition has so much state of one kind that it may have to stop growing. It takes no
+// lock, so it is cheap enough for each batch.
 func (b *StateBudget) exceededBy(p *hostedPartition, k StateKind) bool {
 	// The coordinators limit their own state, and must be able to end transactions and to delete groups.
 	if b == nil || p.settings.Internal || !p.charged.large[k] {
 		return false
 	}
 	for r := range b.resources() {
-		if b.usage(r).stops(k, p.charged.bytes[r][k], b.limit(r)) {
+		if b.exceeds(p, k, r) {
 			return true
 		}
 	}
 	return false
+}
+
+func (b *StateBudget) exceeds(p *hostedPartition, k StateKind, r stateResource) bool {
+	return b.usage(r).stops(k, p.charged.bytes[r][k], b.limit(r))
 }
 
 // charge replaces what the budget counts for a partition.
@@ -236,10 +248,7 @@ func (b *StateBudget) charge(p *hostedPartition, next stateCharge) {
 			}
 		}
 	}
-	change := next.bytes[inMemory].total() - p.charged.bytes[inMemory].total()
-	if b.memory != nil && change != 0 {
-		b.memory.Add(change)
-	}
+	b.chargeHolder(&p.charged, &next)
 	if next.expired != p.charged.expired {
 		b.expired.Add(next.expired - p.charged.expired)
 	}
@@ -257,6 +266,7 @@ func (s *Partitions) chargeState(p *hostedPartition) {
 	var next stateCharge
 	if !p.dropped && p.Migration.AcceptsRequests() {
 		next = chargeFor(p.log.StateSize(), int64(s.queues.of(p.id).Size()))
+		next.holder = p.settings.Holder
 	}
 	s.o.State.charge(p, next)
 }
@@ -281,15 +291,26 @@ type PartitionState struct {
 	Refusing bool
 }
 
-// LargestState returns the partition with the most state of one kind. false means that the shard has stopped.
+// Precedes reports whether a partition explains the usage better than another: it refuses more state, or is larger.
+func (s PartitionState) Precedes(other PartitionState) bool {
+	if s.Refusing != other.Refusing {
+		return s.Refusing
+	}
+	return s.Used > other.Used
+}
+
+// LargestState returns the partition that precedes all others in one kind of state. false means that the shard has
+// stopped.
 func (h *Handle) LargestState(k StateKind) (*host.Future[PartitionState], bool) {
 	return ask(h, func(s *Partitions) (largest PartitionState) {
-		b, charged := s.o.State, int64(0)
+		b := s.o.State
 		for p := range s.all {
-			if bytes := p.charged.bytes[inMemory][k]; bytes > charged {
-				charged = bytes
-				used := b.fraction(func(in stateResource) int64 { return p.charged.bytes[in][k] })
-				largest = PartitionState{p.id, k, used, b.exceededBy(p, k)}
+			if p.charged.bytes[inMemory][k] == 0 {
+				continue
+			}
+			used := b.fraction(func(in stateResource) int64 { return p.charged.bytes[in][k] })
+			if found := (PartitionState{p.id, k, used, b.refuses(p, k)}); found.Precedes(largest) {
+				largest = found
 			}
 		}
 		return largest

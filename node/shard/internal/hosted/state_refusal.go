@@ -9,11 +9,11 @@ import (
 // stateRefusal returns a retriable error if a partition may not add state of one of some kinds.
 func (a *Admitter) stateRefusal(p *hostedPartition, kinds ...StateKind) (Result, bool) {
 	for _, k := range kinds {
-		if a.o.State.exceededBy(p, k) {
+		if a.o.State.refuses(p, k) {
 			a.o.State.Refused.Add(1)
 			message := "the broker's state is at its limit, and this partition has too many " + k.String() +
-				": see `millrace cluster health`"
-			return Result{Error: wire.ErrKafkaStorageError, Message: message}, true
+				" (" + a.o.State.describeHolder(p) + "): see `millrace cluster health`"
+			return Result{Error: wire.ErrKafkaStorageError, Message: message, AtStateLimit: true}, true
 		}
 	}
 	return Result{}, false
