@@ -115,6 +115,11 @@ func (l *Log) completeChunk() error {
 // submitChunk queues the unwritten part of the current chunk for writing. A partial last block is written from a
 // zero-padded copy. With complete, the log stops appending to the chunk and its reference passes to the writer.
 func (l *Log) submitChunk(complete bool, done *host.Future[error]) {
+	l.submitWrite(l.chunkWrite(complete, done))
+}
+
+// chunkWrite is the first half of submitChunk. Its result must be passed to submitWrite.
+func (l *Log) chunkWrite(complete bool, done *host.Future[error]) writeOp {
 	t, s := &l.tail, l.shared
 	op := writeOp{kind: writeChunk, seg: l.active, chunk: t.chunk, from: t.written, to: blockFloor(t.used),
 		complete: complete, done: done}
@@ -130,7 +135,11 @@ func (l *Log) submitChunk(complete bool, done *host.Future[error]) {
 		t.chunk.ref.Acquire() // cannot fail: the log holds a reference
 		t.written, op.flush = op.to, true
 	}
-	s.queued.Add(op.queuedBytes())
+	return op
+}
+
+func (l *Log) submitWrite(op writeOp) {
+	l.shared.queued.Add(op.queuedBytes())
 	l.writer.post(op)
 }
 
@@ -138,8 +147,12 @@ func (l *Log) submitChunk(complete bool, done *host.Future[error]) {
 func (l *Log) finishTail() {
 	t := &l.tail
 	if t.chunk != nil {
-		l.submitChunk(true, nil)
+		op := l.chunkWrite(true, nil)
+		op.endsSegment = true
+		l.submitWrite(op)
 	}
+	// Each chunk doubles the size of the next, so tiny segments would otherwise get the largest chunks.
+	t.nextChunkSize = min(t.nextChunkSize, powerCeil(int(t.pos)))
 	t.pos, t.flushed, t.last = 0, 0, nil
 }
 

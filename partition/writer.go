@@ -50,6 +50,8 @@ type writeOp struct {
 	complete bool
 	// flush marks a checkpoint's write of a chunk that is still being appended to.
 	flush bool
+	// endsSegment marks the last chunk of a rolled segment.
+	endsSegment bool
 	// awaited is set by promoteSyncs.
 	awaited bool
 	// size is the segment's final length for finishSegment, and the length that the index covers for writeIndex.
@@ -67,6 +69,9 @@ type writeOp struct {
 func (op *writeOp) queuedBytes() int64 {
 	if op.flush {
 		return 0
+	}
+	if op.endsSegment { // a tiny segment has no whole block, but keeps a chunk and a padded block until it is written
+		return int64(len(op.chunk.mem) + host.Align)
 	}
 	return int64(op.to - op.from)
 }
