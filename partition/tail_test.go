@@ -16,6 +16,7 @@ func TestTinySegmentsCountTowardsTheWriteQueue(t *testing.T) {
 		return nil
 	}})
 	l := create(t, s)
+	defer l.Close()
 	for base := range int64(rolls + 1) {
 		add(t, l, base, 10, base > 0)
 	}

@@ -198,6 +198,7 @@ func TestStateOfLevel13IsChargedToItsNextClient(t *testing.T) {
 			n := x.noisy.fillCoordinator(func(i int) error { return s.add(x.noisy, i) })
 			x.wantOnlyNoisyRefused("at level 13", s, 5000)
 
+			x.config.Level = level.Newest
 			x.restartWithMemory(1 << 20)
 			x.must(x.quiet.eventually("after a restart", func() error { return s.add(x.quiet, 5001) }))
 			x.wantPart("the holders after a restart", x.holders(), "unknown (10")

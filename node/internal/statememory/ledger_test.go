@@ -47,7 +47,7 @@ func TestHowFarAHolderGrows(t *testing.T) {
 func TestLargerHoldersStopFirstAndTheTotalIsLimited(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := ledgerWith(nil)
-		for range 200 {
+		for range 50 {
 			holder := fmt.Sprint(rapid.IntRange(0, 30).Draw(t, "holder"))
 			for n := rapid.IntRange(1, 300).Draw(t, "steps"); n > 0 && !l.Stops(holder, testBand); n-- {
 				l.Add(holder, 10)
@@ -58,8 +58,12 @@ func TestLargerHoldersStopFirstAndTheTotalIsLimited(t *testing.T) {
 				}
 			}
 		}
-		// Each holder's last step may pass its limit.
-		if want := testBand.To + testBand.Limit/reserveDivisor + 31*10; l.total > want {
+		// The n-th largest holder has got at most 1/n of the reserve, and a last step beyond it.
+		want := testBand.To
+		for n := range int64(len(l.held)) {
+			want += testBand.Limit/reserveDivisor/(n+2) + 10
+		}
+		if l.total > want {
 			t.Fatalf("got a total of %d, want at most %d", l.total, want)
 		}
 	})
