@@ -46,8 +46,11 @@ func OnSubject(a User, to access.Operation, scope string) Permission {
 	switch {
 	case byKeyOrValue && (to == access.Describe || to == access.Write):
 		return firstAllowed(a, topic, own)
+	case to != access.Describe && cluster.Allowed(a):
+		return cluster
 	case to != access.Describe:
-		return firstAllowed(a, cluster, own)
+		// A denial names the result, and must not advise a grant on the whole cluster.
+		return own
 	case topic.Name != "":
 		return firstAllowed(a, topic, own, cluster)
 	}

@@ -16,16 +16,24 @@ type Authorizer interface {
 }
 
 // permission adds the registry's errors and audit records to a permission.
-type permission schemaaccess.Permission
+type permission struct {
+	schemaaccess.Permission
+	// subject is the one that the permission is for, or "".
+	subject string
+}
 
-func onCluster(to access.Operation) permission { return permission(schemaaccess.OnCluster(to)) }
+func onCluster(to access.Operation) permission { return permission{schemaaccess.OnCluster(to), ""} }
+
+func onTopic(to access.Operation, name string) permission {
+	return permission{schemaaccess.Permission{To: to, On: access.Topic, Name: name}, ""}
+}
 
 func onSubject(a Authorizer, to access.Operation, scope string) permission {
-	return permission(schemaaccess.OnSubject(a, to, scope))
+	return permission{schemaaccess.OnSubject(a, to, scope), scope}
 }
 
 func toRead(a Authorizer, m *schemas.Image, subject string) permission {
-	return permission(schemaaccess.ToRead(a, m, subject))
+	return permission{schemaaccess.ToRead(a, m, subject), subject}
 }
 
 func visible(a Authorizer, m *schemas.Image, subject string) bool {
@@ -46,7 +54,7 @@ func PermissionToRead(a Authorizer, m *schemas.Image, subject string) (access.Op
 
 // Image returns all schemas to a user who may read their topic.
 func (s *Service) Image(a Authorizer) (*schemas.Image, error) {
-	if err := (permission{access.Read, access.Topic, schemas.Topic}).require(a); err != nil {
+	if err := onTopic(access.Read, schemas.Topic).require(a); err != nil {
 		return nil, err
 	}
 	return s.store().Latest(readTimeout)
@@ -56,7 +64,7 @@ func (s *Service) Image(a Authorizer) (*schemas.Image, error) {
 // That gives no permission on a subject that exists.
 func onNewSubject(a Authorizer, subject string) (p permission, ok bool) {
 	its, byRecord := schemaaccess.OnTopic(access.Write, subject)
-	topic := permission(its)
+	topic := permission{its, subject}
 	denied := a.Denied(access.Write, access.Topic, access.SubjectPrefix+subject)
 	return topic, byRecord && topic.Name != "" && schemas.ContextOf(subject) == schemas.DefaultContext && !denied && topic.allowed(a)
 }
@@ -93,7 +101,11 @@ func (p permission) require(a Authorizer) error {
 	if a.Authorize(p.To, p.On, p.Name) {
 		return nil
 	}
-	return refuse(codeForbidden, "User is denied operation %v on %v %s", p.To, p.On, p.Name)
+	const denial = "User is denied operation %v on %v %s"
+	if own := access.SubjectPrefix + p.subject; p.subject != "" && p.On == access.Topic && p.Name != own {
+		return refuse(codeForbidden, denial+"; %[1]v on %[2]v %[4]s alone would do", p.To, p.On, p.Name, own)
+	}
+	return refuse(codeForbidden, denial, p.To, p.On, p.Name)
 }
 
 func (p permission) audit(a Authorizer, format string, args ...any) {

@@ -34,7 +34,7 @@ func (s *Service) Register(ctx context.Context, a Authorizer, name string, r Reg
 			v, records, err = s.decide(a, m, subject, r)
 			decidedOn = m
 			if createOnly && (err != nil || len(records) > 0) && len(m.Versions(subject, true)) > 0 {
-				err = cmp.Or(permission{access.Write, access.Topic, access.SubjectPrefix + subject}.require(a), err)
+				err = cmp.Or(onTopic(access.Write, access.SubjectPrefix+subject).require(a), err)
 			}
 		}
 		return records, err
