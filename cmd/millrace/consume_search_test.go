@@ -64,7 +64,7 @@ func TestConsumeSearch(t *testing.T) {
 		}
 	}
 	b.ask("consume t --until-end --key nobody").wantError(t, cli.ExitOK, "0 found in 6 records")
-	b.ask("consume t --until-end --filter value.totl>1").wantError(t, cli.ExitOK, "the filter failed on 6 records")
+	b.ask("consume t --until-end --filter value.totl>1").wantError(t, cli.ExitOK, "is missing or null in 6 records")
 	b.ask("consume t --until 2999-01-01").wantError(t, cli.ExitOK, "--until is in the future")
 	b.ask("consume t --until-end --from 0").wantError(t, cli.ExitOK, "--from 0 is an age")
 

@@ -67,14 +67,9 @@ func TestRejectedLineMakesUpForNoOlderOne(t *testing.T) {
 	// The two lines of ann do not fit one batch, so the broker rejects only the second.
 	padding := strings.Repeat("0", 600)
 	lines := "\n" + annLine(0, padding, daysAgo(2)) + annLine(1, "7"+padding, daysAgo(-1))
-	for _, write := range []func() result{
-		func() result { return pipe(lines) },
-		func() result { return b.ask("produce t -f json --file " + saved(t, lines)) },
-	} {
-		b.must(t, "produce t -k ann 5")
-		if r := write(); r.code == cli.ExitOK || !strings.Contains(r.err, "replaced the newer values of 1 key (line 2)") {
-			t.Errorf("got %+v, want a failure that names line 2", r)
-		}
+	b.ask("produce t -f json --file "+saved(t, lines)).wantError(t, cli.ExitRefused, "line 3", "nothing was written")
+	if r := pipe(lines); r.code == cli.ExitOK || !strings.Contains(r.err, "replaced the newer values of 1 key (line 2)") {
+		t.Errorf("got %+v, want a failure that names line 2", r)
 	}
 }
 

@@ -56,7 +56,7 @@ func TestFormatsGoBothWays(t *testing.T) {
 		}
 	}
 	for _, bad := range []struct{ format, input, want string }{
-		{"hex", "xyz\n", "is not hex"}, {"base64", "*\n", "is not base64"}, {"json", "{}{}\n", "more than one"}, {"json", `{"valu": "x"}` + "\n", "valu"},
+		{"hex", "xyz\n", "is not hex"}, {"base64", "*\n", "is not base64"}, {"json", "{}{}\n", `has no "value"`}, {"json", `{"valu": "x"}` + "\n", "valu"},
 		{"json", `{"value": "x", "valueBase64": "eA=="}` + "\n", "both"},
 	} {
 		r := millrace(bad.input, "produce", "formats", "--format", bad.format, "--brokers", addr)

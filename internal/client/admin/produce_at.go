@@ -274,6 +274,20 @@ func BatchSize(compressor kgo.Compressor, records ...*kgo.Record) int {
 	return len(encodeBatch(producerEpoch{}, records, compressor))
 }
 
+// FitsBatch reports whether franz-go's producer accepts a record under a limit on its batches. If not, it also returns
+// the size that the record takes, with the length that precedes a batch.
+func FitsBatch(r *kgo.Record, limit int) (size int, fits bool) {
+	const batchLength, mostOverhead, mostPerHeader = 4, 128, 10
+	size = mostOverhead + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += mostPerHeader + len(h.Key) + len(h.Value)
+	}
+	if size > limit {
+		size = batchLength + BatchSize(nil, r)
+	}
+	return size, size <= limit
+}
+
 // encodeBatch returns a producer's first batch. compressor may be nil.
 func encodeBatch(producer producerEpoch, records []*kgo.Record, compressor kgo.Compressor) []byte {
 	b := kmsg.RecordBatch{

@@ -48,6 +48,8 @@ type Content struct {
 	// Guessed means that no subject ties the schema to the topic. Hex then has the beginning of the bytes.
 	Guessed bool   `json:"guessed,omitempty"`
 	Hex     string `json:"hex,omitempty"`
+	// Violation says how the data breaks its JSON Schema.
+	Violation string `json:"violation,omitempty"`
 	// Problem says why data that begins like Confluent's wire format was not decoded, or data that is not in the Chosen format.
 	Problem string `json:"problem,omitempty"`
 	// Chosen is the serde.Format that was asked for. If it has decoded the data, Hex has the beginning of the bytes.
@@ -99,6 +101,7 @@ func Decode(ctx context.Context, d *serde.Decoder, r *kgo.Record, part serde.Par
 	}
 	c := Plain(decoded.JSON, Text, limit)
 	c.Format, c.Bytes, c.SchemaID = Format(decoded.Schema.Type()), len(data), decoded.Schema.ID
+	c.Violation = decoded.Violation()
 	if decoded.Schema.Guessed {
 		c.Guessed, c.Hex = true, Plain(data, Hex, limit).Text
 	}

@@ -39,12 +39,11 @@ func (m *matcher) testKey(r *kgo.Record) (verdict, error) {
 	if same, err := m.evaluator.Same(m.wantedKey, &read.Document); same || err != nil {
 		return verdict{matched: same}, err
 	}
-	encoded := m.encodeKey(r.Topic, read)
-	if encoded == nil {
-		return verdict{}, nil
+	if shown := m.otherwiseShown(r, serde.Key); shown != nil && serde.SameJSON(shown, q.Key) {
+		return verdict{matched: true}, nil
 	}
-	same, err := m.evaluator.Same(encoded, &read.Document)
-	return verdict{matched: same}, err
+	// The texts are compared, since only they have the names of branches.
+	return verdict{matched: bytes.Equal(m.encodeKey(r.Topic, read), read.JSON)}, nil
 }
 
 // keySchema identifies the schema of a key, and its Protobuf message. The topic selects the context of the id.
@@ -58,7 +57,7 @@ const maxEncodedKeyBytes = 1 << 20
 
 // encodeKey returns what is shown for the query's key after it is written with the schema of a record's key, which adds
 // the defaults. It returns nil if the schema refuses the key, or would add nothing.
-func (m *matcher) encodeKey(topic string, read *serde.Reading) *document.Document {
+func (m *matcher) encodeKey(topic string, read *serde.Reading) []byte {
 	s := read.Schema
 	if s.Type() == schema.JSON {
 		return nil
@@ -68,20 +67,14 @@ func (m *matcher) encodeKey(topic string, read *serde.Reading) *document.Documen
 		return encoded
 	}
 	if m.encodedKeys == nil || m.encodedKeyBytes > maxEncodedKeyBytes {
-		m.encodedKeys, m.encodedKeyBytes = map[keySchema]*document.Document{}, 0
+		m.encodedKeys, m.encodedKeyBytes = map[keySchema][]byte{}, 0
 	}
-	encoded := &document.Document{Indexed: true}
-	payload, err := s.Encode(m.query.Key, schema.Options{Message: read.Message})
-	if err == nil {
-		o := m.reader.Options
-		o.Into = encoded
-		_, err = s.Decode(payload, o)
+	var encoded []byte
+	if payload, err := s.Encode(m.query.Key, schema.Options{Message: read.Message}); err == nil {
+		encoded, _ = s.Decode(payload, schema.Options{}) // no record shows a key that cannot be decoded
 	}
 	const entryBytes = 64
-	m.encodedKeyBytes += entryBytes + len(encoded.Text) + encoded.Size()
-	if err != nil {
-		encoded = nil
-	}
+	m.encodedKeyBytes += entryBytes + cap(encoded)
 	m.encodedKeys[id] = encoded
 	return encoded
 }

@@ -22,7 +22,9 @@ type matcher struct {
 	// refuse, if not nil, may turn a record that is unjudged because it could not be decoded into an error.
 	refuse func(*kgo.Record, error) error
 
+	// reader decodes to plain JSON, and shown for the output. They may be the same.
 	reader    serde.Reader
+	shown     *serde.Reader
 	evaluator *filter.Evaluator
 	// formatted are the key and the value, if a format was chosen for them.
 	formatted [2]document.Document
@@ -32,7 +34,7 @@ type matcher struct {
 	wantedKey *document.Document
 	scratch   [2][]byte
 	// encodedKeys has the results of encodeKey, and encodedKeyBytes their size.
-	encodedKeys     map[keySchema]*document.Document
+	encodedKeys     map[keySchema][]byte
 	encodedKeyBytes int
 }
 
@@ -40,6 +42,7 @@ type matcher struct {
 func newMatcher(ctx context.Context, d *serde.Decoder, q *Query) *matcher {
 	m := &matcher{ctx: ctx, query: q, evaluator: filter.NewEvaluator(ctx)}
 	m.reader = serde.Reader{Decoder: d, Indexed: q.Filter != nil || q.Key != nil}
+	m.shown = &m.reader
 	if wanted := (&document.Document{Indexed: true}); q.Key != nil && wanted.Parse(q.Key) == nil {
 		m.wantedKey = wanted
 	}
@@ -156,14 +159,24 @@ func (m *matcher) read(r *kgo.Record, part serde.Part) (_ *serde.Reading, doubt 
 	return nil, &undecodable{fmt.Sprint(frame.Ref), read.Err}
 }
 
+// otherwiseShown returns the JSON of a decoded part if the output has another notation than the plain one, or nil.
+func (m *matcher) otherwiseShown(r *kgo.Record, part serde.Part) []byte {
+	if m.shown == &m.reader {
+		return nil
+	}
+	return m.shown.Read(m.ctx, r, part).JSON
+}
+
 // Decoded implements filter.Source.
-func (m *matcher) Decoded(r *kgo.Record, part serde.Part) (*document.Document, []byte, error) {
+func (m *matcher) Decoded(r *kgo.Record, part serde.Part, asShown bool) (*document.Document, []byte, error) {
 	if chosen := serde.Format(m.query.Formats.Of(part)); chosen != "" && chosen.Known() {
 		return m.decodeChosen(r, part, chosen)
 	}
 	switch read, doubt := m.read(r, part); {
+	case read != nil && asShown:
+		return &read.Document, m.shown.Read(m.ctx, r, part).JSON, nil
 	case read != nil:
-		return &read.Document, read.JSON, nil
+		return &read.Document, nil, nil
 	case m.asBytes:
 		return nil, nil, nil
 	default:

@@ -107,7 +107,7 @@ func TestFiltersSeeTheTypesOfSchemas(t *testing.T) {
 	for value, filters := range map[string][]string{
 		string(protobuf): slices.Concat(times, []string{
 			`value.id == 7`, `!(value.id != 7)`, `value.id < 100`, `value.id * 1.5 == 10.5`, `value.id in [6, 7]`,
-			`value.id == "7"`, `int(value.id) == 7`, `value.id + "x" == "7x"`, `value.s != 7`, `value.w + value.id == 12`,
+			`value.id == "7"`, `int(value.id) == 7`, `value.id + "x" == "7x"`, `value.s != "8"`, `value.w + value.id == 12`,
 			`value.big == 18446744073709551615u`, `value.big != 18446744073709551614u`, `value.big > value.id`,
 			`value.took > duration("1m")`, `value.took < "100s"`, `value.total / 2 == 3.5`, `value.top > 1e300`,
 			`value.top == "Infinity"`, `value.m[1] == -2`, `value.m["1"] == "-2"`, `value.m.all(k, k == 1)`,
@@ -146,17 +146,18 @@ func TestFieldsInQuotesBesideStrings(t *testing.T) {
 	for want, filters := range map[string][]string{
 		"true": {
 			`value.at < "2026-03-01 23:00:00"`, `value.at == "2026-03-01T12:00:00"`, `"2026-03-01 13:00" > value.at`,
-			`value.at == "2026-03-01T14:00+02:00"`, `value.at == "1772366400000"`, `value.at != "soon"`,
+			`value.at == "2026-03-01T14:00+02:00"`, `value.at == "1772366400000"`,
 			`value.at >= "2026-03-01"`, `value.midnight > "2026-03-01"`, `value.at > "2026-03"`, `value.at > ""`,
 			`value.at < "2026-03-01T13"`, `key > "9:00"`, `key == "12:30"`, `key < "13"`, `value.took < "1d"`,
 			`value.d[0] == "NaN"`, `"NaN" in value.d`, `value.d[1] == "Infinity"`, `value.d[2] == "-Infinity"`,
 		},
 		"false": {
-			`value.at > "2026-03-01 12:00:00"`, `value.at == "soon"`, `value.at < "2026-03"`, `key < "9:00"`,
+			`value.at > "2026-03-01 12:00:00"`, `value.at < "2026-03"`, `key < "9:00"`,
 			`value.d[0] != "NaN"`, `value.d[1] == "NaN"`, `value.d[0] == "Infinity"`, `value.d[0] == value.d[0]`,
 		},
 		"unjudged": {
 			`value.at > "yesterday"`, `"03/01/2026" < value.at`, `key > "9am"`, `value.took > "1 minute"`,
+			`value.at != "soon"`, `value.at == "soon"`,
 		},
 	} {
 		for _, text := range filters {

@@ -131,6 +131,9 @@ func (m *matcher) inPart(r *kgo.Record, part serde.Part) (found bool, doubt erro
 	if read == nil {
 		return m.inPlain(part.Of(r)), doubt
 	}
+	if shown := m.otherwiseShown(r, part); shown != nil && m.inJSON(shown) {
+		return true, nil
+	}
 	return m.inJSON(read.JSON) || (read.Schema.Guessed && m.inPlain(part.Of(r))), nil
 }
 

@@ -33,7 +33,7 @@ type Printer struct {
 	// Undecodable, if not nil, is called concurrently for each record that is unjudged because it could not be decoded.
 	// An error ends the search at that record.
 	Undecodable func(r *kgo.Record, cause error) error
-	// AvroJSON selects Avro's JSON encoding for Render's reader.
+	// AvroJSON selects Avro's JSON encoding for Render's reader. The query then finds that form too.
 	AvroJSON bool
 	// Limit is the number of matches, and Workers that of cores, unless they are 0.
 	Limit   int64
@@ -49,8 +49,6 @@ type Printer struct {
 // chunk has the memory for a run of records, and the result of its last pass over some of them.
 type chunk struct {
 	*matcher
-	// shown decodes for the output.
-	shown   *serde.Reader
 	text    []byte
 	written []func()
 	matched int64
@@ -93,9 +91,10 @@ func (p *Printer) take(ctx context.Context) *chunk {
 		return c
 	}
 	c := &chunk{matcher: newMatcher(ctx, p.Decoder, p.Query)}
-	c.refuse, c.shown = p.Undecodable, &c.reader
+	c.refuse = p.Undecodable
 	if p.AvroJSON {
 		c.shown = &serde.Reader{Decoder: p.Decoder, Options: schema.Options{AvroJSON: true}}
+		c.reader.Options.NotesMaps = true
 	}
 	return c
 }

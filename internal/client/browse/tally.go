@@ -52,7 +52,8 @@ func (t *Tally) Warning(q *Query, matched int64) string {
 		const format = "the %s failed on %s that it could not judge, so matches may be missing"
 		text, reason = fmt.Sprintf(format, subject, human.Count(int(t.Unjudged), "record")), t.WhyUnjudged
 	case t.Absent > 0 && matched == 0:
-		text, reason = "the filter failed on "+human.Count(int(t.Absent), "record"), t.WhyAbsent
+		text = "a field of the filter is missing or null in " + human.Count(int(t.Absent), "record")
+		reason = t.WhyAbsent
 	}
 	if reason == "" {
 		return text

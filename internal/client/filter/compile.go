@@ -20,6 +20,8 @@ type evaluation func(e *Evaluator) (value, error)
 // term is a compiled expression.
 type term struct {
 	run evaluation
+	// place is run with the result's place in the record. It is nil if the result has none.
+	place placing
 	// typ is as much as is known of the result's outermost type.
 	typ *types.Type
 	// constant is the result if that is the same for all records.
@@ -134,7 +136,7 @@ func typeNamed(name string) (term, bool) {
 func (c *compiler) identifier(x ast.Expr) term {
 	for i, name := range slices.Backward(c.scope) {
 		if name == x.AsIdent() {
-			return term{run: func(e *Evaluator) (value, error) { return e.locals[i], nil }, typ: types.DynType}
+			return placedTerm(func(e *Evaluator) (placed, error) { return e.locals[i], nil })
 		}
 	}
 	name := strings.TrimPrefix(x.AsIdent(), ".")
@@ -161,12 +163,46 @@ func (c *compiler) selection(x ast.Expr) term {
 	}
 	operand, name := c.owner(x)
 	absent := &AbsentError{fmt.Sprintf("no such key: %s", name)}
-	return term{typ: types.DynType, run: func(e *Evaluator) (value, error) {
-		v, err := operand.run(e)
+	return placedTerm(func(e *Evaluator) (placed, error) {
+		of, err := operand.placed(e)
+		if err != nil {
+			return placed{}, err
+		}
+		return e.field(of, name, absent)
+	})
+}
+
+// indexing compiles a[b].
+func indexing(container, key term) term {
+	return placedTerm(func(e *Evaluator) (placed, error) {
+		e.charge(1)
+		of, err := container.placed(e)
+		if err != nil {
+			return placed{}, err
+		}
+		k, err := key.run(e)
+		if err != nil {
+			return placed{}, err
+		}
+		return e.index(of, k)
+	})
+}
+
+// membership compiles a in b.
+func membership(element, container term) term {
+	return term{typ: types.BoolType, run: func(e *Evaluator) (value, error) {
+		e.charge(1)
+		defer func(built int) { e.built = built }(e.built)
+		wanted, err := element.run(e)
 		if err != nil {
 			return nil, err
 		}
-		return e.field(v, name, absent)
+		in, err := container.placed(e)
+		if err != nil {
+			return nil, err
+		}
+		found, err := e.contains(in, wanted, element.typ == types.NullType)
+		return types.Bool(found), err
 	}}
 }
 
@@ -187,11 +223,11 @@ func (c *compiler) presence(x ast.Expr) term {
 	operand, name := c.owner(x)
 	absent := &AbsentError{}
 	return term{typ: types.BoolType, run: func(e *Evaluator) (value, error) {
-		v, err := operand.run(e)
+		of, err := operand.placed(e)
 		if err != nil {
 			return nil, err
 		}
-		if _, err = e.field(v, name, absent); IsAbsent(err) {
+		if _, err = e.field(of, name, absent); IsAbsent(err) {
 			return types.False, nil
 		}
 		return types.True, err
@@ -257,6 +293,13 @@ func (c *compiler) call(x ast.Expr) term {
 		return term{typ: result, run: logical(args, name == operators.LogicalOr)}
 	case name == operators.Conditional:
 		return conditional(args[0], args[1], args[2])
+	case name == operators.Index:
+		return indexing(args[0], args[1])
+	case name == operators.In:
+		return membership(args[0], args[1])
+	case name == operators.Equals, name == operators.NotEquals:
+		testsNull := args[0].typ == types.NullType || args[1].typ == types.NullType
+		return term{typ: result, run: applying(f.equality(testsNull), args)}
 	case name == overloads.Matches:
 		return term{typ: result, run: applying(c.matcher(operands[1], args[1], f), args)}
 	case overloads.IsTypeConversionFunction(name):

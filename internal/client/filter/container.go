@@ -1,10 +1,12 @@
 package filter
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
 
+	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
 
 	"millrace/internal/format/document"
@@ -75,15 +77,14 @@ func (e *Evaluator) findName(object document.Value, name string) (last document.
 	return last, found
 }
 
-// lookUp returns nil if a map lacks the key.
-func (e *Evaluator) lookUp(m, key value) (value, error) {
+// lookUp returns no value if a map lacks the key.
+func (e *Evaluator) lookUp(m, key value) (placed, error) {
 	if m, ok := m.(pairs); ok {
-		for i := len(m) - 2; i >= 0; i -= 2 {
-			if same, err := e.equal(m[i], key); same || err != nil {
-				return m[i+1], err
-			}
+		i, err := e.find(key, m, 2)
+		if i < 0 {
+			return placed{}, err
 		}
-		return nil, nil
+		return placed{value: m[i+1]}, nil
 	}
 	text, isText := asShown(key).(types.String)
 	switch n := key.(type) {
@@ -92,24 +93,50 @@ func (e *Evaluator) lookUp(m, key value) (value, error) {
 	case types.Uint:
 		text = types.String(strconv.FormatUint(uint64(n), 10))
 	}
-	name, found := e.findName(m.(document.Value), string(text))
-	if !found || (!isText && name.Kind() != document.Integer) {
-		return nil, nil
+	switch name, found := e.findName(m.(document.Value), string(text)); {
+	case !found, !isText && text == "":
+		return placed{}, nil
+	case !isText && name.Kind() != document.Integer:
+		return placed{}, incomparable{operators.Equals, typeOf(key), types.StringType}
+	default:
+		return e.place(name.Next())
 	}
-	return e.load(name.Next())
 }
 
-// field returns a member of a map. Other values have none, but data that could not be read may.
-func (e *Evaluator) field(of, name value, absent error) (value, error) {
-	of = asShown(of)
-	if typeOf(of) != types.MapType {
-		return nil, e.notContainer(of, absent)
+// find returns the last index of a value among the elements or keys that a filter has listed, or -1. They may have
+// several types, so it fails only if it can compare the value with none of them.
+func (e *Evaluator) find(wanted value, listed []value, stride int) (_ int, failure error) {
+	compared := false
+	for i := len(listed) - stride; i >= 0; i -= stride {
+		same, err := e.equal(wanted, listed[i])
+		if same {
+			return i, nil
+		}
+		compared, failure = compared || (err == nil && !isNull(listed[i])), cmp.Or(failure, err)
 	}
-	v, err := e.lookUp(of, name)
-	if v == nil && err == nil {
-		return nil, absent
+	if compared {
+		return -1, nil
 	}
-	return v, err
+	return -1, failure
+}
+
+// field returns a member of a map, or the value of a union's branch. Other values have no members, but data that could
+// not be read may.
+func (e *Evaluator) field(of placed, name value, absent error) (member placed, err error) {
+	container := asShown(of.value)
+	isMap := typeOf(container) == types.MapType
+	if isMap {
+		if member, err = e.lookUp(container, name); member.value != nil || err != nil {
+			return member, err
+		}
+	}
+	switch {
+	case of.isInBranch(name):
+		return placed{value: of.value}, nil
+	case isMap:
+		return placed{}, absent
+	}
+	return placed{}, e.notContainer(container, absent)
 }
 
 // notContainer returns the error for taking a part of a value that has none.
@@ -139,37 +166,35 @@ var (
 )
 
 // index evaluates a[b].
-func index(e *Evaluator, of, key value) (value, error) {
-	if typeOf(of) != types.ListType {
-		v, err := e.field(of, key, errNoKey)
-		if text, ok := key.(types.String); ok && err == error(errNoKey) {
+func (e *Evaluator) index(of placed, key value) (placed, error) {
+	text, isText := key.(types.String)
+	if typeOf(of.value) != types.ListType || (isText && of.inUnion()) {
+		member, err := e.field(of, key, errNoKey)
+		if isText && err == error(errNoKey) {
 			e.charge(parseSteps)
 			err = &AbsentError{"no such key: " + string(text[:min(len(text), 100)])}
 		}
-		return v, err
+		return member, err
 	}
 	i, ok := wholeNumber(asTyped(key))
 	if !ok {
-		return nil, fmt.Errorf("the index of a list must be a whole number, not %s", typeOf(key).TypeName())
+		return placed{}, fmt.Errorf("the index of a list must be a whole number, not %s", typeOf(key).TypeName())
 	}
-	if built, ok := of.(list); ok {
-		if i < 0 || i >= int64(len(built)) {
-			return nil, errOutOfRange
-		}
-		return built[i], nil
+	if i < 0 || i >= int64(e.size(of.value)) {
+		return placed{}, errOutOfRange
 	}
-	array := of.(document.Value)
-	if i < 0 || i >= int64(e.size(array)) {
-		return nil, errOutOfRange
+	if built, ok := of.value.(list); ok {
+		return placed{value: built[i]}, nil
 	}
+	array := of.value.(document.Value)
 	if i >= maxScanned {
-		return e.load(e.tableOf(array).parts[i])
+		return e.place(e.tableOf(array).parts[i])
 	}
 	element := array.First()
 	for range i {
 		element = element.Next()
 	}
-	return e.load(element)
+	return e.place(element)
 }
 
 // size returns the length of a list or map.
@@ -230,12 +255,12 @@ func (e *Evaluator) iterate(v value) (cursor, error) {
 
 func (c *cursor) done() bool { return len(c.built) == 0 && len(c.names) == 0 && c.next == c.end }
 
-func (c *cursor) take(e *Evaluator) (value, error) {
+func (c *cursor) take(e *Evaluator) (placed, error) {
 	e.charge(1)
 	if len(c.built) > 0 {
 		v := c.built[0]
 		c.built = c.built[c.stride:]
-		return v, nil
+		return placed{value: v}, nil
 	}
 	v := c.next
 	if len(c.names) > 0 {
@@ -243,7 +268,7 @@ func (c *cursor) take(e *Evaluator) (value, error) {
 	} else {
 		c.next = v.Next()
 	}
-	return e.load(v)
+	return e.place(v)
 }
 
 // every reports whether test is true for each element of a list, or each key of a map.
@@ -251,9 +276,9 @@ func (e *Evaluator) every(container value, test func(value) (bool, error)) (bool
 	c, err := e.iterate(container)
 	ok := err == nil
 	for built := e.built; ok && !c.done(); e.built = built {
-		var v value
-		if v, err = c.take(e); err == nil {
-			ok, err = test(v)
+		var element placed
+		if element, err = c.take(e); err == nil {
+			ok, err = test(element.value)
 		}
 		ok = ok && err == nil
 	}
@@ -270,7 +295,7 @@ func (e *Evaluator) equalLists(a, b value) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		return e.equal(v, other)
+		return e.equal(v, other.value)
 	})
 	return same && others.done(), err
 }
@@ -281,29 +306,57 @@ func (e *Evaluator) equalMaps(a, b value) (bool, error) {
 	}
 	return e.every(a, func(key value) (bool, error) {
 		v, err := e.lookUp(a, key)
-		if v == nil || err != nil {
+		if v.value == nil || err != nil {
 			return false, err
 		}
 		other, err := e.lookUp(b, key)
-		if other == nil || err != nil {
+		if other.value == nil || err != nil {
 			return false, err
 		}
-		return e.equal(v, other)
+		return e.equal(v.value, other.value)
 	})
 }
 
-// contains evaluates a in b.
-func contains(e *Evaluator, wanted, container value) (value, error) {
-	container = asShown(container)
-	if typeOf(container) == types.MapType {
-		v, err := e.lookUp(container, wanted)
-		return types.Bool(v != nil), err
+// contains evaluates a in b. testsNull means that the filter itself has null for a.
+func (e *Evaluator) contains(in placed, wanted value, testsNull bool) (found bool, err error) {
+	container := asShown(in.value)
+	switch t := typeOf(container); {
+	case t != types.ListType && in.isInBranch(wanted):
+		return true, nil
+	case t == types.MapType:
+		var member placed
+		member, err = e.lookUp(container, wanted)
+		found = member.value != nil
+	case t != types.ListType && in.inUnion():
+	default:
+		found, err = e.hasElement(container, wanted)
+	}
+	if operands, ok := err.(incomparable); ok {
+		operands.operator = operators.In
+		err = operands
+	}
+	if !found && isNull(wanted) && !testsNull {
+		return false, cmp.Or(err, error(errNull))
+	}
+	return found, err
+}
+
+// hasElement searches a list. An element of a record that cannot be compared may be the wanted one, so it is an error
+// unless another is equal.
+func (e *Evaluator) hasElement(container, wanted value) (found bool, failure error) {
+	if listed, ok := container.(list); ok {
+		i, err := e.find(wanted, listed, 1)
+		return i >= 0, err
 	}
 	lacks, err := e.every(container, func(v value) (bool, error) {
 		same, err := e.equal(wanted, v)
-		return !same, err
+		failure = cmp.Or(failure, err)
+		return !same, nil
 	})
-	return types.Bool(!lacks), err
+	if !lacks {
+		return err == nil, err
+	}
+	return false, failure
 }
 
 // concatenate adds two lists.
@@ -317,7 +370,7 @@ func (e *Evaluator) concatenate(a, b value) (value, error) {
 			if err != nil {
 				return nil, err
 			}
-			sum = append(sum, v)
+			sum = append(sum, v.value)
 		}
 	}
 	return sum, nil

@@ -167,7 +167,7 @@ func (l *loop) existsOne(e *Evaluator) (_ value, failure error) {
 func (l *loop) collect(e *Evaluator) (_ value, failure error) {
 	result, bytes := list{}, 0
 	err := l.each(e, func() bool {
-		v, wanted := e.locals[l.local], true
+		v, wanted := e.locals[l.local].value, true
 		if l.condition != nil {
 			wanted, failure = e.test(l.condition)
 		}

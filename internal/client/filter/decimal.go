@@ -28,12 +28,12 @@ func (e *Evaluator) decimalOf(text string) exact {
 func (e *Evaluator) decimalMessage(object document.Value) value {
 	digits, _ := e.lookUp(object, types.String("value"))
 	scale, _ := e.lookUp(object, types.String("scale"))
-	shown, ok := digits.(types.String)
+	shown, ok := asShown(digits.value).(types.String)
 	if !ok || len(shown) > maxDigits {
 		return object
 	}
 	text := string(shown)
-	if scale, ok := scale.(types.Int); ok {
+	if scale, ok := scale.value.(types.Int); ok {
 		data, err := base64.StdEncoding.DecodeString(text)
 		if err != nil {
 			return object
@@ -48,5 +48,5 @@ func (e *Evaluator) decimalMessage(object document.Value) value {
 	if !isDecimalText(text) {
 		return object
 	}
-	return &quoted{document.Object, object, e.decimalOf(text)}
+	return &quoted{kind: document.Object, shown: object, typed: e.decimalOf(text)}
 }

@@ -15,5 +15,6 @@
 //
 // Arrays and objects stay in their [document.Document]. Of several members with one name, the last counts. Integers,
 // doubles and decimals mix in comparisons and arithmetic. A field that JSON shows in quotes, such as a Protobuf int64
-// or a timestamp, has its schema's type, and is still its text to the functions for strings.
+// or a timestamp, has its schema's type, and is still its text to the functions for strings. The value of an Avro union
+// is also its own member with the name of its branch. Unlike in CEL, == and in fail for types that are never equal.
 package filter

@@ -13,9 +13,9 @@ import (
 
 // Source decodes the keys and values for an Evaluator.
 type Source interface {
-	// Decoded returns a part's indexed document and its text. The document is nil if neither a schema nor a format
-	// applies.
-	Decoded(r *kgo.Record, p serde.Part) (_ *document.Document, text []byte, _ error)
+	// Decoded returns a part's indexed document, and with asShown the text that the user sees. The document is nil if
+	// neither a schema nor a format applies.
+	Decoded(r *kgo.Record, p serde.Part, asShown bool) (_ *document.Document, text []byte, _ error)
 }
 
 // Evaluator tests one record at a time, and reuses its memory. It is not safe for concurrent use.
@@ -23,7 +23,7 @@ type Evaluator struct {
 	meter
 	record *kgo.Record
 	source Source
-	locals []value
+	locals []placed
 	// parts are the key and the value, and plain their documents if they are JSON without a schema.
 	parts   [2]part
 	plain   [2]document.Document
@@ -35,7 +35,8 @@ type Evaluator struct {
 
 // part has the variables of a key or value, once they are used.
 type part struct {
-	value, text value
+	placed
+	text value
 	// malformed is set for text that begins like JSON, but cannot be read as that.
 	malformed error
 }
@@ -50,7 +51,7 @@ func NewEvaluator(ctx context.Context) *Evaluator { return &Evaluator{ctx: ctx} 
 func (e *Evaluator) Test(f *Filter, r *kgo.Record, source Source) (matched bool, undecided, fatal error) {
 	e.record, e.source = r, source
 	if len(e.locals) < f.locals {
-		e.locals = make([]value, f.locals)
+		e.locals = make([]placed, f.locals)
 	}
 	defer e.finish(&fatal)
 	matched, undecided = e.test(f.run)
@@ -88,8 +89,8 @@ func (e *Evaluator) finish(fatal *error) {
 }
 
 var variables = map[string]term{
-	"key":       {typ: types.DynType, run: func(e *Evaluator) (value, error) { return e.part(0) }},
-	"value":     {typ: types.DynType, run: func(e *Evaluator) (value, error) { return e.part(1) }},
+	"key":       placedTerm(func(e *Evaluator) (placed, error) { return e.part(0) }),
+	"value":     placedTerm(func(e *Evaluator) (placed, error) { return e.part(1) }),
 	"keyText":   {typ: types.StringType, run: func(e *Evaluator) (value, error) { return e.text(0) }},
 	"valueText": {typ: types.StringType, run: func(e *Evaluator) (value, error) { return e.text(1) }},
 	"headers":   {typ: types.MapType, run: (*Evaluator).headerMap},
@@ -103,22 +104,22 @@ var variables = map[string]term{
 }
 
 // part returns the variable key or value.
-func (e *Evaluator) part(i int) (value, error) {
+func (e *Evaluator) part(i int) (placed, error) {
 	p := &e.parts[i]
 	if p.value != nil {
-		return p.value, nil
+		return p.placed, nil
 	}
-	d, _, err := e.source.Decoded(e.record, partNames[i])
+	d, _, err := e.source.Decoded(e.record, partNames[i], false)
 	data := partNames[i].Of(e.record)
 	switch {
 	case err != nil:
-		return nil, err
+		return placed{}, err
 	case d != nil:
 		e.read += len(d.Text)
 		e.indexes += d.Size()
 		e.reserve()
-		p.value, err = e.load(d.Root())
-		return p.value, err
+		p.placed, err = e.place(d.Root())
+		return p.placed, err
 	}
 	e.read += len(data)
 	if serde.Structured(data) {
@@ -128,13 +129,13 @@ func (e *Evaluator) part(i int) (value, error) {
 		d.Indexed = true
 		if err = d.Parse(data); err == nil {
 			p.value = d.Root()
-			return p.value, nil
+			return p.placed, nil
 		}
 		p.malformed = fmt.Errorf("the %s cannot be read: %w", partNames[i], err)
 	}
 	e.keep(len(data))
 	p.value = scalar(data)
-	return p.value, nil
+	return p.placed, nil
 }
 
 // text returns the variable keyText or valueText.
@@ -143,7 +144,7 @@ func (e *Evaluator) text(i int) (value, error) {
 	if p.text != nil {
 		return p.text, nil
 	}
-	d, text, err := e.source.Decoded(e.record, partNames[i])
+	d, text, err := e.source.Decoded(e.record, partNames[i], true)
 	if err != nil {
 		return nil, err
 	}

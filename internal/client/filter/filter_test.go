@@ -17,7 +17,7 @@ import (
 // noSchemas is a Source for plain data.
 type noSchemas struct{}
 
-func (noSchemas) Decoded(*kgo.Record, serde.Part) (*document.Document, []byte, error) {
+func (noSchemas) Decoded(*kgo.Record, serde.Part, bool) (*document.Document, []byte, error) {
 	return nil, nil, nil
 }
 
@@ -68,16 +68,21 @@ func TestResults(t *testing.T) {
 			`type(value.ok) == bool && type(timestamp) == google.protobuf.Timestamp && type(value.n) == list`,
 			`int(key) == 42 && string(offset) == "7" && double(value.order.qty) == 3.0 && int(2.9) == 2 && bytes(key) == b"42"`,
 			`(value.ok ? "a" : "b") + "c" == "ac" && size("é") == 1`, `has(value.gone) && !has(value.order.missing)`,
+			`key == b"42"`, `key in [42, "42"]`, `key == 42 || key == "42"`, `value.gone in [null]`, `"a" in value.tags`,
 		},
 		"false": {
 			`value.order.id == 9007199254740992`, `value.order.id == 9007199254740992.0`, `has(value.missing)`,
-			`value == null`, `value.huge == 18446744073709551614u`, `value.d == 1`, `value.n == [1, 2]`, `value.note == 1`,
+			`value == null`, `value.huge == 18446744073709551614u`, `value.d == 1`, `value.n == [1, 2]`,
+			`key in [41, "43"]`, `key == b"43"`, `value.gone != null`, `null in value.n`, `value.n == [1, 2, null]`,
 			`0.0 / 0.0 >= 0.0`, `value.n.exists_one(n, n > 1)`,
 		},
-		"absent": {`value.missing > 1`, `value.gone > 1`, `value.n[3] == 1`, `value.gone.a == 1`, `!value.missing`},
+		"absent": {`value.missing > 1`, `value.gone > 1`, `value.n[3] == 1`, `value.gone.a == 1`, `!value.missing`,
+			`value.gone != "Sam"`, `value.gone == "Sam"`, `!(value.gone in ["Sam"])`},
 		"unjudged": {
 			`value.note > 1`, `value.missing > 1 || value.note > 1`, `offset / 0 == 1`, `int(value.note) == 1`,
 			`value.note`, `value.ok.exists(x, true)`, `key.matches(key + "(")`,
+			`key == 42`, `key != 42`, `key in [41, 42]`, `key in {42: true}`, `headers.trace == 2`, `value.note == 1`,
+			`value.ok == "true"`, `value.n == ["1", "2", "3"]`, `"1" in value.n`, `value.order != "a"`,
 		},
 	} {
 		for _, text := range filters {

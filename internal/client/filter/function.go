@@ -69,9 +69,11 @@ func (f *function) resultFor(args []term, method bool) (result *types.Type) {
 	return result
 }
 
-func (f *function) mismatch(typeNames ...string) error {
-	symbol, _ := operators.FindReverse(f.name)
-	return fmt.Errorf("'%s' cannot be applied to (%s)", cmp.Or(symbol, f.name), strings.Join(typeNames, ", "))
+func (f *function) mismatch(typeNames ...string) error { return mismatch(f.name, typeNames...) }
+
+func mismatch(function string, typeNames ...string) error {
+	symbol, _ := operators.FindReverse(function)
+	return fmt.Errorf("'%s' cannot be applied to (%s)", cmp.Or(symbol, function), strings.Join(typeNames, ", "))
 }
 
 // refuse returns the error for operands of the wrong types.
@@ -88,12 +90,6 @@ func (f *function) refuse(e *Evaluator, a, b value) error {
 
 func (f *function) operation() operation {
 	switch f.name {
-	case operators.Equals, operators.NotEquals:
-		wanted := f.name == operators.Equals
-		return func(e *Evaluator, a, b value) (value, error) {
-			same, err := e.equal(a, b)
-			return types.Bool(same == wanted), err
-		}
 	case operators.Less:
 		return f.ordering(-1, -1)
 	case operators.LessEquals:
@@ -106,10 +102,6 @@ func (f *function) operation() operation {
 		return f.arithmetic
 	case operators.Negate:
 		return f.negate
-	case operators.Index:
-		return index
-	case operators.In:
-		return contains
 	case overloads.Size:
 		return f.size
 	case overloads.Contains, overloads.StartsWith, overloads.EndsWith:
@@ -127,6 +119,23 @@ func (f *function) operation() operation {
 			e.charge(zoneSteps)
 		}
 		return f.standard(e, asTyped(a), zone)
+	}
+}
+
+// equality evaluates == or !=. Unless the filter itself has null on one side, a null beside a value is as absent as
+// it is for < and >.
+func (f *function) equality(testsNull bool) operation {
+	wanted := f.name == operators.Equals
+	return func(e *Evaluator, a, b value) (value, error) {
+		if !testsNull && isNull(a) != isNull(b) {
+			return nil, errNull
+		}
+		same, err := e.equal(a, b)
+		if operands, ok := err.(incomparable); ok {
+			operands.operator = f.name
+			err = operands
+		}
+		return types.Bool(same == wanted), err
 	}
 }
 

@@ -92,3 +92,16 @@ func (e *Evaluator) unreadableTime(field, other value) error {
 	e.charge(4 * parseSteps)
 	return fmt.Errorf("%.64q cannot be read as a time or duration like the field's %q", s, q.shown)
 }
+
+// partialTime explains why a time is never equal to the beginning of one. For other operands it is nil.
+func (e *Evaluator) partialTime(field, other value) error {
+	q, isQuoted := field.(*quoted)
+	s, isString := other.(types.String)
+	if !isQuoted || !isString || !isTimeKind(q.kind) {
+		return nil
+	}
+	if _, aligned := e.align(q, s); aligned != other || s == "" {
+		return nil
+	}
+	return fmt.Errorf("%q is only the beginning of a time like the field's %q: use startsWith", s, q.shown)
+}

@@ -3,11 +3,13 @@ package filter
 import (
 	"bytes"
 	"cmp"
+	"encoding/base64"
 	"fmt"
 	"strconv"
 	"time"
 	"unicode/utf8"
 
+	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 
@@ -25,10 +27,12 @@ type list []value
 type pairs []value
 
 // quoted is a field that JSON shows as a string, or as the object of a Protobuf decimal, although its schema gives it
-// another type.
+// another type. Enums and bytes stay strings, except beside a number or bytes.
 type quoted struct {
 	kind         document.Kind
 	shown, typed value
+	// number is that of an enum's symbol.
+	number int32
 }
 
 var errNull = &AbsentError{"a value is null"}
@@ -135,8 +139,11 @@ func (e *Evaluator) load(v document.Value) (value, error) {
 		if kind == document.String {
 			return text, nil
 		}
+		if note, ok := v.Note(); isBytesKind(kind) || (ok && kind == document.Symbol) {
+			return &quoted{kind, text, text, note.Number}, nil
+		}
 		if typed := e.parseQuoted(kind, text); typed != nil {
-			return &quoted{kind, text, typed}, nil
+			return &quoted{kind: kind, shown: text, typed: typed}, nil
 		}
 		return text, nil
 	}
@@ -161,6 +168,7 @@ func (e *Evaluator) parseQuoted(kind document.Kind, s types.String) value {
 	}
 	e.charge(parseSteps)
 	switch kind {
+	case document.Symbol, document.Base64, document.Latin1:
 	case document.Integer:
 		if n, err := strconv.ParseInt(text, 10, 64); err == nil {
 			return types.Int(n)
@@ -214,7 +222,46 @@ func (e *Evaluator) align(a, b value) (value, value) {
 		b, a = e.align(b, a)
 		return a, b
 	}
-	return asTyped(a), asTyped(b)
+	return e.beside(a, b), e.beside(b, a)
+}
+
+// beside returns a value in the type that it has beside another. Text beside bytes is its bytes, since a key is a string
+// or bytes only by whether it happens to be UTF-8.
+func (e *Evaluator) beside(v, other value) value {
+	_, besideBytes := other.(types.Bytes)
+	switch v := v.(type) {
+	case types.String:
+		if besideBytes {
+			e.build(len(v))
+			return types.Bytes(v)
+		}
+	case *quoted:
+		if v.kind == document.Symbol && isNumber(asTyped(other)) {
+			return types.Int(v.number)
+		}
+		if isBytesKind(v.kind) && besideBytes {
+			return e.bytesOf(v)
+		}
+		return v.typed
+	}
+	return v
+}
+
+func isBytesKind(kind document.Kind) bool { return kind == document.Base64 || kind == document.Latin1 }
+
+// bytesOf returns the bytes that a field shows as text.
+func (e *Evaluator) bytesOf(field *quoted) types.Bytes {
+	text := string(field.shown.(types.String))
+	e.build(len(text))
+	if field.kind == document.Base64 {
+		data, _ := base64.StdEncoding.DecodeString(text) // the decoder has written it
+		return data
+	}
+	data := make([]byte, 0, len(text))
+	for _, r := range text {
+		data = append(data, byte(r))
+	}
+	return data
 }
 
 // compare orders two values. It returns unordered for NaN, and false for types that have no order in common.
@@ -246,22 +293,40 @@ func (e *Evaluator) compare(a, b value) (order int, ok bool) {
 	return e.compareNumbers(a, b), true
 }
 
-// equal is false for values of different types, as in all of CEL.
+// incomparable is the error for values that are never equal because of their types. In CEL they are simply unequal,
+// which would hide that key == 42 misses the key "42".
+type incomparable struct {
+	operator string
+	a, b     *types.Type
+}
+
+func (e incomparable) Error() string {
+	return mismatch(e.operator, e.a.TypeName(), e.b.TypeName()).Error()
+}
+
+// equal fails for values that cannot be compared. Null is unequal to everything else.
 func (e *Evaluator) equal(a, b value) (bool, error) {
 	e.charge(1)
 	if order, ok := e.compare(a, b); ok {
-		return order == 0, nil
+		if order != 0 {
+			return false, cmp.Or(e.partialTime(a, b), e.partialTime(b, a))
+		}
+		return true, nil
 	}
-	a, b = asShown(a), asShown(b)
-	switch t := typeOf(a); {
-	case t.Kind() != typeOf(b).Kind():
-		return false, nil
+	if isNull(a) || isNull(b) {
+		return isNull(a) && isNull(b), nil
+	}
+	x, y := asShown(a), asShown(b)
+	switch t := typeOf(x); {
+	case t.Kind() != typeOf(y).Kind():
 	case t == types.ListType:
-		return e.equalLists(a, b)
+		return e.equalLists(x, y)
 	case t == types.MapType:
-		return e.equalMaps(a, b)
+		return e.equalMaps(x, y)
 	case t.Kind() == types.TypeKind:
-		return a.(*types.Type).TypeName() == b.(*types.Type).TypeName(), nil
+		return x.(*types.Type).TypeName() == y.(*types.Type).TypeName(), nil
 	}
-	return isNull(a), nil
+	e.charge(parseSteps)
+	mismatched := error(incomparable{operators.Equals, typeOf(a), typeOf(b)})
+	return false, cmp.Or(e.unreadableTime(a, b), e.unreadableTime(b, a), mismatched)
 }

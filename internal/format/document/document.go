@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json/jsontext"
 	"slices"
+	"strconv"
 )
 
 // Kind is the type of a value.
@@ -32,7 +33,23 @@ const (
 	TimeOfDay
 	// Duration is a number of seconds, followed by s.
 	Duration
+	// Symbol is the name of a Protobuf enum's value, whose Note has its number.
+	Symbol
+	// Base64 and Latin1 are bytes. Latin1 has a character for each.
+	Base64
+	Latin1
 )
+
+// InJSON returns the kind that a value has in JSON without a schema.
+func (k Kind) InJSON() Kind {
+	switch {
+	case k == Double || k == Decimal:
+		return Number
+	case k > String:
+		return String
+	}
+	return k
+}
 
 // node is a value, or the name of the member whose value follows it.
 type node struct {
@@ -42,6 +59,8 @@ type node struct {
 	kind   Kind
 	// decimal marks an object that stands for a number.
 	decimal bool
+	// note counts the document's notes from 1, or is 0.
+	note uint16
 }
 
 const (
@@ -57,6 +76,7 @@ type Document struct {
 	Indexed bool
 
 	nodes []node
+	notes notes
 	// own is the document's buffer while Text belongs to the caller of Parse.
 	own      []byte
 	borrowed bool
@@ -71,6 +91,7 @@ func (d *Document) Reset() {
 		d.Text, d.nodes = nil, nil
 	}
 	d.Text, d.nodes = d.Text[:0], d.nodes[:0]
+	d.notes.trim()
 }
 
 // Size returns the bytes that the text and the index take.
@@ -154,6 +175,20 @@ type Position struct{ text, node int }
 // Position returns the place at which the next value begins.
 func (d *Document) Position() Position { return Position{len(d.Text), len(d.nodes)} }
 
+// TextFrom returns the text that was written since a position.
+func (d *Document) TextFrom(p Position) []byte { return d.Text[p.text:] }
+
+// Wrap makes the last value, which begins at a position, the only member of an object. The name has its quotes and
+// escapes. The object is only in the text, so the value keeps its path in the index.
+func (d *Document) Wrap(from Position, quoted []byte) {
+	opening := slices.Concat([]byte("{"), quoted, []byte(":"))
+	d.Text = append(slices.Insert(d.Text, from.text, opening...), '}')
+	for i := from.node; i < len(d.nodes); i++ {
+		d.nodes[i].start += uint32(len(opening))
+		d.nodes[i].end += uint32(len(opening))
+	}
+}
+
 // Member is where a member of the open object was written, without a comma. Key is its name before escaping.
 type Member struct {
 	Key      []byte
@@ -182,7 +217,8 @@ func (d *Document) SortMembers(members []Member) (moved int) {
 		shift := uint32(len(d.Text) - m.From.text) // wraps around for a member that moves to the front
 		d.Text = append(d.Text, text[m.From.text-first.text:m.To.text-first.text]...)
 		for _, n := range nodes[m.From.node-first.node : m.To.node-first.node] {
-			d.nodes = append(d.nodes, node{n.start + shift, n.end + shift, n.inside, n.kind, n.decimal})
+			n.start, n.end = n.start+shift, n.end+shift
+			d.nodes = append(d.nodes, n)
 		}
 	}
 	return len(text)
@@ -228,3 +264,27 @@ func (v Value) First() Value { return Value{v.d, v.at + 1} }
 // Next returns what follows the value: the next element or name, or a name's value. After the last one it is equal to
 // the Next of the array or object, and must only be compared.
 func (v Value) Next() Value { return Value{v.d, v.at + 1 + int(v.d.nodes[v.at].inside)} }
+
+// PathTo returns the names and indexes that lead from a value to one inside it.
+func (v Value) PathTo(inner Value) (path []string) {
+	for v.at < inner.at {
+		i, child := 0, v.First()
+		for ; child.Next().at <= inner.at; i++ {
+			child = child.Next()
+		}
+		path, v = append(path, v.childName(i)), child
+	}
+	return path
+}
+
+// childName names the child at an index of an array, or of an object's names and values.
+func (v Value) childName(index int) string {
+	if v.Kind() == Array {
+		return strconv.Itoa(index)
+	}
+	name := v.First()
+	for range index - 1 {
+		name = name.Next()
+	}
+	return string(name.Unquoted())
+}

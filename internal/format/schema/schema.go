@@ -59,7 +59,7 @@ type Schema interface {
 
 	// Validate checks that the payload decodes completely. Like Decode and Encode, it takes bounded time and memory on any input.
 	Validate(payload []byte) error
-	// Decode converts a payload to JSON.
+	// Decode converts a payload to JSON. For a JSON Schema, the payload need only be well-formed.
 	Decode(payload []byte, o Options) (json []byte, err error)
 	// Encode converts JSON to a payload. An error names the field.
 	Encode(json []byte, o Options) (payload []byte, err error)
@@ -76,8 +76,13 @@ type Options struct {
 	Message string
 	// JSONNames decodes Protobuf fields under their JSON names, such as orderId for order_id.
 	JSONNames bool
-	// Unambiguous refuses to encode a value that several branches of an Avro union accept, instead of taking the first.
-	Unambiguous bool
+	// FirstBranch encodes plain JSON as the first branch of an Avro union that accepts it. That is the meaning of a page
+	// of /t that a release before 0.9.0 has written.
+	FirstBranch bool
+	// NotesMaps lets a filter select the branch "map" of an Avro union even where the plain JSON does not name it.
+	NotesMaps bool
+	// Remarks, if not nil, receives those of an encoded value. The caller must then judge them.
+	Remarks *Remarks
 	// MixedIndexes refuses to decode a Protobuf payload that is another message if its writer counted map entries differently.
 	MixedIndexes bool
 	// Into, if not nil, receives a decoded value with its types. The JSON is then valid until the document is reset.
@@ -91,6 +96,18 @@ func (o Options) Document(payload []byte) *document.Document {
 	}
 	o.Into.Reset()
 	return o.Into
+}
+
+// AcceptsArray reports whether a record of a schema may be a JSON array.
+func AcceptsArray(s Schema, o Options) bool {
+	a, ok := s.(interface{ AcceptsArray(Options) bool })
+	return ok && a.AcceptsArray(o)
+}
+
+// HasOverlappingUnion reports whether an Avro schema has a union in which a string or an object can mean two branches.
+func HasOverlappingUnion(s Schema) bool {
+	a, ok := s.(interface{ HasOverlappingUnion() bool })
+	return ok && a.HasOverlappingUnion()
 }
 
 // CountsMapEntries reports whether a Protobuf schema declares a map entry as a message before another message. Its normalized

@@ -3,6 +3,7 @@ package serde
 import (
 	"bytes"
 
+	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
 	"millrace/node/schemas"
 )
@@ -34,6 +35,10 @@ func (s Schema) DecodeFrame(f schemas.Frame, o schema.Options) (Decoded, error) 
 	payload := f.Payload()
 	o.MixedIndexes = s.MixedIndexes
 	text, err := s.Decode(payload, o)
+	// Binary data can begin like an id and go on with a digit, so a guess needs more than being well-formed.
+	if err == nil && s.Guessed && s.Type() == schema.JSON && !Structured(text) {
+		err = s.Validate(payload)
+	}
 	if err != nil {
 		return Decoded{Frame: f}, err
 	}
@@ -45,14 +50,36 @@ func (s Schema) DecodeFrame(f schemas.Frame, o schema.Options) (Decoded, error) 
 	return d, nil
 }
 
-// Reproduces reports whether encoding the plain JSON with the schema's id and the Message gives exactly the original bytes.
-func (d Decoded) Reproduces() bool {
+// Violation says how the data breaks its JSON Schema, or is "". It validates the data at each call.
+func (d *Decoded) Violation() string {
+	if d.JSON == nil || d.Schema.Schema == nil || d.Schema.Type() != schema.JSON {
+		return ""
+	}
+	if err := d.Schema.Validate(d.Frame.Payload()); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// AppendPayload encodes JSON with a schema. With violates, as for a line that a reader has marked, a JSON Schema is not
+// checked.
+func AppendPayload(b []byte, s schema.Schema, v document.Value, o schema.Options, violates bool) ([]byte, error) {
+	if violates && s.Type() == schema.JSON {
+		return document.AppendCompact(b, v.Raw()), nil
+	}
+	return s.AppendValue(b, v, o)
+}
+
+// Reproduces reports whether encoding the plain JSON with the schema's id and the Message gives exactly the original
+// bytes, provided that there is no Violation.
+func (d Decoded) Reproduces(o schema.Options) bool {
 	switch {
 	case d.Frame.InHeader, d.Frame.Ref.ByGUID:
 		return false
 	case d.Schema.Type() == schema.JSON: // its payload is the compact text
 		return bytes.Equal(d.JSON, d.Frame.Payload()) && !schema.HasHalfSurrogate(d.JSON)
 	}
-	again, err := d.Schema.Encode(d.JSON, schema.Options{Message: d.Message})
+	o.Message = d.Message
+	again, err := d.Schema.Encode(d.JSON, o)
 	return err == nil && bytes.Equal(again, d.Frame.Payload())
 }

@@ -40,6 +40,9 @@ type JSONDecoded struct {
 	// These are set if no subject ties the schema to the topic.
 	KeySchemaGuessed   bool `json:"keySchemaGuessed,omitempty"`
 	ValueSchemaGuessed bool `json:"valueSchemaGuessed,omitempty"`
+	// These say how the part breaks its JSON Schema.
+	KeySchemaViolation   string `json:"keySchemaViolation,omitempty"`
+	ValueSchemaViolation string `json:"valueSchemaViolation,omitempty"`
 	// These are set if --key-format or --value-format has decoded the part.
 	KeyFormat   Format `json:"keyFormat,omitempty"`
 	ValueFormat Format `json:"valueFormat,omitempty"`
@@ -121,6 +124,11 @@ func appendDecoded(b []byte, key, value *Decoded) []byte {
 	for i, d := range parts {
 		if d.Schema.Guessed {
 			b = append(appendName(b, names[i], "SchemaGuessed"), "true"...)
+		}
+	}
+	for i, d := range parts {
+		if violation := d.Violation(); violation != "" {
+			b, _ = document.AppendQuoted(appendName(b, names[i], "SchemaViolation"), violation, document.HTMLSafe)
 		}
 	}
 	for i, d := range parts {

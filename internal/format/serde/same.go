@@ -14,7 +14,7 @@ import (
 // Shows reports whether a text is the decoded JSON, unedited. A tool may have rewritten it as for SameJSON, and may
 // print the floats and doubles of a schema or a format with other digits. The options are those of the decoding.
 func (d Decoded) Shows(text []byte, o schema.Options) bool {
-	if SameJSON(d.JSON, text) {
+	if SameJSON(d.JSON, text) || (!o.AvroJSON && d.showsUnnamed(text)) {
 		return true
 	}
 	if !sameJSON(d.JSON, text, sameDouble) {
@@ -33,6 +33,24 @@ func (d Decoded) Shows(text []byte, o schema.Options) bool {
 	return err == nil && bytes.Equal(shown, given)
 }
 
+// showsUnnamed is Shows for Avro's plain JSON without the names of branches, as releases before 0.9.0 have exported it.
+// That is what the index of the decoded JSON has.
+func (d Decoded) showsUnnamed(text []byte) (same bool) {
+	if d.Schema.Schema == nil || d.Schema.Type() != schema.Avro {
+		return false
+	}
+	indexed := &document.Document{Indexed: true}
+	if _, err := d.Schema.Decode(d.Frame.Payload(), schema.Options{Into: indexed}); err != nil {
+		return false
+	}
+	defer schema.Reserve(indexCopies * (indexed.Size()/2 + document.IndexSize(text)/2))()
+	err := schema.ParseJSON(text, func(given document.Value) error {
+		same = comparison(sameNumber).sameValue(indexed.Root(), given)
+		return nil
+	})
+	return err == nil && same
+}
+
 // SameJSON reports whether two texts differ only as a JSON tool may rewrite them: in layout, escapes, the order of keys
 // and the notation of numbers. Numbers are compared exactly.
 func SameJSON(a, b []byte) bool { return sameJSON(a, b, sameNumber) }
@@ -49,6 +67,9 @@ func sameDouble(a, b []byte) bool {
 	return errA == nil && errB == nil && math.Float64bits(x) == math.Float64bits(y)
 }
 
+// indexCopies covers the index of a text that is compared, and its sorted names.
+const indexCopies = 3
+
 // comparison compares JSON values, given the comparison of numbers.
 type comparison func(a, b []byte) bool
 
@@ -56,8 +77,7 @@ func sameJSON(a, b []byte, c comparison) (same bool) {
 	if bytes.Equal(a, b) {
 		return true
 	}
-	const copies = 3 // the index, and the sorted names
-	defer schema.Reserve(copies * (document.IndexSize(a)/2 + document.IndexSize(b)/2))()
+	defer schema.Reserve(indexCopies * (document.IndexSize(a)/2 + document.IndexSize(b)/2))()
 	err := schema.ParseJSON(a, func(x document.Value) error {
 		return schema.ParseJSON(b, func(y document.Value) error {
 			same = c.sameValue(x, y)
@@ -67,9 +87,10 @@ func sameJSON(a, b []byte, c comparison) (same bool) {
 	return err == nil && same
 }
 
+// sameValue compares a value, which may have the kinds of a schema, with one that was parsed.
 func (c comparison) sameValue(a, b document.Value) bool {
 	switch {
-	case a.Kind() != b.Kind():
+	case a.Kind().InJSON() != b.Kind():
 		return false
 	case a.Kind() == document.Object:
 		return slices.EqualFunc(sortedNames(a), sortedNames(b), func(x, y document.Value) bool {
@@ -83,7 +104,9 @@ func (c comparison) sameValue(a, b document.Value) bool {
 		return x == a.Next() && y == b.Next()
 	case bytes.Equal(a.Raw(), b.Raw()):
 		return true
-	case a.Kind() == document.Number:
+	case a.Kind() == document.Double:
+		return sameDouble(a.Raw(), b.Raw())
+	case b.Kind() == document.Number:
 		return c(a.Raw(), b.Raw())
 	}
 	x, errA := schema.Unquote(a.Raw(), nil)

@@ -62,7 +62,7 @@ func TestRecordPages(t *testing.T) {
 	produceForm(k, "key", "foobar", "partition", "2").Want(303)
 	k.Get(ordersPage+"records?json&key=666f6f626172&hexkey=on").Want(200, "2 found in 3 records")
 	k.Get(ordersPage+"records?json&key=foobar&partition=2").Want(200, "1 found")
-	k.Get(ordersPage+"records?json&filter=value.a>1").Want(200, "The filter failed on 3 records")
+	k.Get(ordersPage+"records?json&filter=value.a>1").Want(200, "is missing or null in 3 records")
 	for _, query := range []string{"filter=value.", "from=time&time=soon", "from=offset&offset=-1", "partition=3", "from=x", "key=z&hexkey=on"} {
 		k.Get(ordersPage+"records?"+query).Want(422, `class="error"`)
 	}

@@ -17,14 +17,18 @@ func TestRefusedUploads(t *testing.T) {
 		uploadFile(k, export, "lines", format, "").Want(422, "millrace produce orders --format json --file FILE")
 	}
 	uploadFile(k, "b\n\n"+strings.Repeat("x", 100_000)+"\nc", "lines", "text", "").
-		Want(422, "ine 3: the record takes 100,068 bytes", "is 100,000, so nothing was produced")
+		Want(422, "ine 3: the record takes 100,076 bytes", "is 100,000, so nothing was produced")
 	uploadFile(k, strings.Repeat("b\n", 5<<20), "lines", "text", "").
 		Want(413, "The file is too large", "millrace produce orders --file FILE", `type="file"`)
+	uploadFile(k, "\x1f\x8b\x08\x00\n\x03", "lines", "bytes", "").Want(422, "compressed with gzip", "gzip -dc")
+	for _, format := range []string{"text", "json", "bytes"} {
+		uploadFile(k, "[\n  1\n]\n", "lines", format, "").Want(422, "indented JSON", "jq -c")
+	}
 	wantFound(t, k, "", "a")
 
-	// Only the client knows that this record is a few bytes too large.
+	// This record is too large only with the lengths in its batch.
 	uploadFile(k, "b\n\n"+strings.Repeat("x", 100_000-68)+"\nc", "lines", "text", "").
-		Want(422, "2 of 3 records were produced, but not line 3: a record is larger")
+		Want(422, "ine 3: the record takes 100,008 bytes")
 	uploadFile(k, `{"topic":"t","partition":0}`, "lines", "json", "").Want(303)
-	wantFound(t, k, "", `a b c {"topic":"t","partition":0}`)
+	wantFound(t, k, "", `a {"topic":"t","partition":0}`)
 }

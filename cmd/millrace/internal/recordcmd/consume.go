@@ -66,6 +66,7 @@ const consumeHelp = "Read records from topics and print them until interrupted, 
 	"A --group also commits the records that it skips.\n\n" +
 	"On a terminal, keys and values with a schema id are shown as JSON. A pipe or file gets their exact bytes, unless --decode, " +
 	"--registry or --avro-json is given. --format json has both: it adds the fields keyDecoded and valueDecoded. " +
+	"JSON that breaks its schema is shown too, with a warning or in --format json with valueSchemaViolation. " +
 	"--key-format and --value-format decode numbers, UUIDs and the records of __consumer_offsets, which have no schema id."
 
 // ConsumeCommand returns `millrace consume`.

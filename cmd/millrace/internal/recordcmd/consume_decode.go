@@ -22,7 +22,7 @@ import (
 type decodeOptions struct {
 	// required means that the user has asked for decoding, so a value that cannot be decoded is an error.
 	enabled, required      bool
-	avroJSON, marksGuesses bool
+	avroJSON, marksRecords bool
 	// disabled means that the user has turned decoding off, also for a search.
 	disabled bool
 	// formats has the parts for which the user has chosen one.
@@ -65,7 +65,7 @@ func (o *decodeOptions) resolve(s *cli.Session, c *cobra.Command, format string,
 	if !c.Flags().Changed("decode") {
 		o.enabled = o.avroJSON || c.Flags().Changed("registry")
 	}
-	o.required, o.marksGuesses = o.enabled, format == "json"
+	o.required, o.marksRecords = o.enabled, format == "json"
 	switch exact := format == "raw" || format == "hex" || format == "base64"; {
 	case exact && o.required:
 		return fmt.Errorf("--format %s prints the exact bytes, and cannot decode them", format)
@@ -112,8 +112,8 @@ type decoder struct {
 	misses map[string]int
 	// refreshed means that registry has all schemas of the present poll: they were registered before its records were written.
 	refreshed bool
-	// warned and notedGuess are set once their notes were shown.
-	warned, notedGuess atomic.Bool
+	// These are set once their notes were shown.
+	warned, notedGuess, notedViolation atomic.Bool
 }
 
 func (d *decoder) beginPoll() { d.poll, d.misses, d.refreshed = d.poll+1, map[string]int{}, false }
@@ -173,7 +173,8 @@ func (d *decoder) decode(
 	}
 	switch read := reader.Read(ctx, r, part); {
 	case read.Err == nil:
-		return &read.Decoded, d.noteOfGuess(r, part, &read.Schema), nil
+		note = both(d.noteOfGuess(r, part, &read.Schema), d.noteOfViolation(r, part, &read.Decoded))
+		return &read.Decoded, note, nil
 	case read.Err == serde.ErrNoSchema:
 		return undecoded, nil, nil
 	case ctx.Err() != nil:
@@ -216,7 +217,7 @@ func (d *decoder) undecodable(r *kgo.Record, part serde.Part, read *serde.Readin
 
 // noteOfGuess reports the first guess. Only JSON output can mark each one.
 func (d *decoder) noteOfGuess(r *kgo.Record, part serde.Part, s *serde.Schema) func() {
-	if !s.Guessed || d.marksGuesses || d.notedGuess.Load() {
+	if !s.Guessed || d.marksRecords || d.notedGuess.Load() {
 		return nil
 	}
 	id := s.ID
@@ -224,6 +225,23 @@ func (d *decoder) noteOfGuess(r *kgo.Record, part serde.Part, s *serde.Schema) f
 		if !d.notedGuess.Swap(true) {
 			d.s.Note("schema %d is a guess for the %s at offset %d of %s-%d, since no subject ties it to the topic; "+
 				"--decode=false prints the bytes", id, part, r.Offset, r.Topic, r.Partition)
+		}
+	}
+}
+
+// noteOfViolation reports the first record that breaks its JSON Schema. Only JSON output can mark each one.
+func (d *decoder) noteOfViolation(r *kgo.Record, part serde.Part, decoded *serde.Decoded) func() {
+	if d.marksRecords || d.notedViolation.Load() {
+		return nil
+	}
+	id, violation := decoded.Schema.ID, decoded.Violation()
+	if violation == "" {
+		return nil
+	}
+	return func() {
+		if !d.notedViolation.Swap(true) {
+			d.s.Note("warning: the %s at offset %d of %s-%d breaks schema %d: %s; --format json marks each such record",
+				part, r.Offset, r.Topic, r.Partition, id, human.OneLine(violation))
 		}
 	}
 }
@@ -241,6 +259,9 @@ func (d *decoder) find(ctx context.Context, ref schemaRef) foundSchema {
 	}
 	v, err := d.fetch(ctx, ref)
 	found = foundSchema{schema: serde.Schema{ID: v.ID, MixedIndexes: v.MixedIndexes}, err: err, poll: d.poll}
+	if v.Subject != "" {
+		found.schema.Context = schemas.ContextOf(v.Subject)
+	}
 	switch {
 	case err == nil:
 		found.schema.Schema, found.err = registryclient.Parse(ctx, d.registry, v)

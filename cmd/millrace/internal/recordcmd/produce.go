@@ -45,8 +45,10 @@ type produceOptions struct {
 	// keepPartition makes JSON records go to their own partition. partitions is then the topic's count, or 0 if unknown.
 	keepPartition bool
 	partitions    int
-	// text is set for a validated file, whose encoding is detected.
-	text          bool
+	// newTopic means that the topic does not exist, and that partitions is the count with which it would be created.
+	newTopic bool
+	// text is set for a validated file, and marked if that begins with a byte-order mark.
+	text, marked  bool
 	lineEnds      lineEnds
 	expiry        *expiryGuard
 	acceptExpired bool
@@ -67,17 +69,26 @@ const produceHelp = "Write records to a topic: one per VALUE, or else one per li
 	"makes its lines text. " +
 	"Lines end in LF or CRLF. Input whose lines end in CR alone is refused, and so is binary data that ends " +
 	"in CR, unless all lines of a file do. --keep-cr makes every CR a part of its record, " +
-	"and --whole keeps every byte.\n\n" +
+	"and --whole keeps every byte. " +
+	"A file that is compressed, a zip archive, an Avro container, Parquet or indented JSON is refused, " +
+	"unless one of these two flags is given.\n\n" +
+	"With --format json or --schema, the input is successive JSON values instead of lines, indented or not, " +
+	"unless --key-delimiter is given. " +
+	"Each element of a top-level array is a record, with --format json or if the schema accepts no array.\n\n" +
 	"With --key-delimiter, empty lines are skipped. A key that is a JSON object or array may contain the " +
 	"delimiter; one in quotes that contains it is refused, unless --key-schema is given.\n\n" +
-	"With --format json, empty lines are skipped, and a record that names a partition goes to it. --partition overrides that; " +
+	"--format json reads the records that consume --json and the HTTP API /t print. " +
+	"A key or value may be any JSON, and {\"base64\":\"...\"} stands for bytes. " +
+	"Other tools' exports are refused. " +
+	"A record that names a partition goes to it. --partition overrides that; " +
 	"--partition -1 distributes the records anew. " +
-	"Each line needs a value, which is null for a tombstone. " +
+	"Each record needs a value, which is null for a tombstone. " +
 	"A timestamp is a date with a time, or Unix milliseconds. A record is refused if the destination's " +
-	"schema does not decode it to its keyDecoded and valueDecoded. " +
+	"schema does not decode it to its keyDecoded and valueDecoded, " +
+	"or if it breaks a JSON Schema without being marked so. " +
 	"In a compacted topic or one with an upsert table, lines with timestamps are refused if they would replace " +
 	"a newer value or tombstone of their key.\n\n" +
-	"With --schema, each value is JSON, and is written in a schema's encoding with its id; empty lines are skipped. Alone, the flag " +
+	"With --schema, each value is JSON, and is written in a schema's encoding with its id. Alone, the flag " +
 	"means the latest version of the subject TOPIC-value. It can name a SUBJECT[:VERSION], an id, or a file, which is registered " +
 	"under TOPIC-value."
 
@@ -220,12 +231,13 @@ func (o *produceOptions) loadLimits(ctx context.Context, s *cli.Session, k admin
 	topic := describeTopic(ctx, s, k, o.topic)
 	o.limit, o.older = batchLimitOf(topic), new(olderLines)
 	guardsNewer := o.format == "json" && !o.replaceNewer
-	if !guardsNewer && !o.guardsExpiry() {
+	if !guardsNewer && !o.guardsExpiry() && !o.keepPartition {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.OptionalTimeout())
 	defer cancel()
 	policy := recopy.PolicyOf(ctx, k, topic)
+	o.partitions, o.newTopic = int(policy.NewPartitions), policy.NewPartitions > 0
 	if guardsNewer {
 		o.newer = recopy.NewNewerValues(k, policy)
 	}
@@ -248,11 +260,9 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	if err := o.schemas.load(ctx, s, o.topic); err != nil {
 		return err
 	}
-	if !o.schemas.allowMismatch {
-		o.schemas.check = newSchemaCheck(ctx, s, o.topic)
-		defer o.schemas.check.decoder.close()
-	}
-	if o.keepPartition {
+	o.schemas.check = newSchemaCheck(ctx, s, o.topic, o.schemas.allowMismatch)
+	defer o.schemas.check.decoder.close()
+	if o.keepPartition && !o.newTopic {
 		o.partitions = countPartitions(ctx, s, o.topic)
 	}
 	input, err := recordSource(ctx, s, &o, values)
@@ -263,6 +273,10 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	o.holdOlder(ctx, s, input)
 	c, err := s.Connect(ctx, append(opts, o.limit.clientOptions()...)...)
 	if err != nil {
+		return err
+	}
+	if err := o.trySamples(ctx, s, input, c); err != nil {
+		c.Close()
 		return err
 	}
 	if o.hasExpect {
@@ -301,11 +315,16 @@ func produceLines(ctx context.Context, s *cli.Session, o *produceOptions, input 
 	if !input.lines {
 		t.line = 0
 	}
-	if err := printProduced(s, o.topic, t); err != nil {
+	if input.records > 0 && (t.first != nil || err != nil) { // those that were never sent are missing too
+		t.failed = max(input.records-int(t.done.Load()), t.failed)
+	}
+	if err := printProduced(s, o.topic, t, input.places); err != nil {
 		return err
 	}
+	if t.first != nil || (t.failed > 0 && input.lines) {
+		s.Note("%s not acknowledged%s", human.Count(t.failed, "record"), unreadRest(input, t))
+	}
 	if t.first != nil {
-		s.Note("%s not acknowledged", human.Count(t.failed, "record"))
 		if err = t.refused.askReason(ctx, s, o.topic, input, largest()); err == nil {
 			err = explainProduce(ctx, s, o, t.first)
 		}
@@ -315,9 +334,17 @@ func produceLines(ctx context.Context, s *cli.Session, o *produceOptions, input 
 	}
 	o.older.warn(s, input)
 	if t.line > 0 {
-		s.Note("%s", t.progressText())
+		s.Note("%s", t.progressText(input))
 	}
 	return err
+}
+
+// unreadRest completes the count of unacknowledged records, if a pipe may have had more.
+func unreadRest(input *recordInput, t *tally) string {
+	if input.records > 0 || t.readAll {
+		return ""
+	}
+	return ", besides any in the rest of the input, which was not sent"
 }
 
 // errEnded stops the input after a record has failed or timed out.
@@ -360,10 +387,13 @@ func produceAll(ctx context.Context, c sender, o *produceOptions, input *recordI
 	if err == errEnded {
 		return nil
 	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.readAll = err == nil
 	return err
 }
 
-func printProduced(s *cli.Session, topic string, t *tally) error {
+func printProduced(s *cli.Session, topic string, t *tally, at *places) error {
 	parts, records := []producedPartition{}, 0
 	for _, p := range t.partitions {
 		parts = append(parts, *p)
@@ -372,7 +402,9 @@ func printProduced(s *cli.Session, topic string, t *tally) error {
 	slices.SortFunc(parts, func(a, b producedPartition) int { return int(a.Partition - b.Partition) })
 	if s.JSON {
 		printed := map[string]any{"topic": topic, "records": records, "failed": t.failed, "partitions": parts}
-		if t.line > 0 {
+		if record, _, ok := at.record(t.line); ok {
+			printed["nextRecord"] = record
+		} else if t.line > 0 {
 			printed["nextLine"] = t.line
 		}
 		return s.PrintJSON(printed)

@@ -48,11 +48,34 @@ type recordBuilder struct {
 	valueOptional bool
 	// linesRead is the number of the line that compareLine gets.
 	linesRead int
+	// line is the one of --format json that is being read.
+	line jsonLine
+	// remarks are those on the last record, and partRemarks those on its last key or value.
+	remarks, partRemarks schema.Remarks
+	// violates means that the last line is marked as breaking its schema.
+	violates bool
+}
+
+// optionsOf returns the options with which to encode a key or value, after which addRemarks must be called.
+func (b *recordBuilder) optionsOf(e *encoder) schema.Options {
+	o := e.options
+	b.partRemarks, o.Remarks = schema.Remarks{}, &b.partRemarks
+	return o
+}
+
+// addRemarks takes those on the key or value that was encoded last.
+func (b *recordBuilder) addRemarks(e *encoder) {
+	if b.partRemarks.Reordered != "" && e.part == serde.Key {
+		b.schemas.warnOfKeyOrder(b.partRemarks.Reordered)
+	}
+	b.partRemarks.Reordered = ""
+	b.remarks.Add(&b.partRemarks, e.explain)
 }
 
 // build fills a record from one line, and applies the flags. It returns the line's own timestamp, since --timestamp
 // does not make a copied value newer.
 func (b *recordBuilder) build(r *kgo.Record, line []byte) (written time.Time, err error) {
+	b.remarks, b.violates = schema.Remarks{}, false
 	if b.format == "json" {
 		err = b.fromJSON(r, line)
 	} else {
@@ -111,7 +134,8 @@ func (b *recordBuilder) encodeText(e *encoder, r *kgo.Record) (err error) {
 		}
 	}
 	data := schema.AppendHeader(b.arena.free(len(text)), e.id)
-	data, err = schema.AppendText(data, e.parsed, bytes.TrimSpace(text), e.options)
+	data, err = schema.AppendText(data, e.parsed, bytes.TrimSpace(text), b.optionsOf(e))
+	b.addRemarks(e)
 	e.part.Set(r, b.arena.keep(data))
 	e.part.DropSchemaHeader(r)
 	return e.explain(err)

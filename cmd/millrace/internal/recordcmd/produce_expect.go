@@ -66,7 +66,7 @@ func produceExpecting(ctx context.Context, s *cli.Session, o *produceOptions, in
 		o.expiry.noteWritten(partition, base+int64(i), r.Timestamp)
 	}
 	written := &producedPartition{Partition: partition, Records: len(records), FirstOffset: base, LastOffset: base + int64(len(records)) - 1}
-	return printProduced(s, o.topic, &tally{partitions: map[int32]*producedPartition{partition: written}})
+	return printProduced(s, o.topic, &tally{partitions: map[int32]*producedPartition{partition: written}}, nil)
 }
 
 // readBatch reads all records. The broker applies the topic's limit, after compression; this one only bounds memory.

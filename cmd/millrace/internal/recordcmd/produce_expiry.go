@@ -122,10 +122,11 @@ func (c *ageCheck) end() error {
 // of the first line that is not written.
 func (o *produceOptions) eachKeptLine(ctx context.Context, input *recordInput, use func(*inputLine) error) error {
 	if o.expiry == nil {
-		return o.eachLine(ctx, input, use)
+		return o.eachJudgedLine(ctx, input, use)
 	}
-	h := &heldLines{check: o.expiry.newCheck(), checked: o.text, use: use, stopNote: func() bool { return false }}
-	err := o.eachLine(ctx, input, func(l *inputLine) error { return h.add(ctx, l) })
+	h := &heldLines{check: o.expiry.newCheck(), input: input, checked: o.text, use: use}
+	h.stopNote = func() bool { return false }
+	err := o.eachJudgedLine(ctx, input, func(l *inputLine) error { return h.add(ctx, l) })
 	h.stopNote()
 	if err != nil || !h.check.isWaiting() {
 		return err
@@ -139,6 +140,7 @@ func (o *produceOptions) eachKeptLine(ctx context.Context, input *recordInput, u
 // heldLines are the lines that eachKeptLine has not passed on.
 type heldLines struct {
 	check    *ageCheck
+	input    *recordInput
 	checked  bool
 	use      func(*inputLine) error
 	lines    []inputLine
@@ -148,7 +150,7 @@ type heldLines struct {
 
 func (h *heldLines) add(ctx context.Context, l *inputLine) error {
 	if l.err != nil && !l.unread && len(h.lines) > 0 {
-		l.err = fmt.Errorf("%w; line %d is invalid: %w", h.check.end(), l.number, l.err)
+		l.err = fmt.Errorf("%w; %s is invalid: %w", h.check.end(), h.input.position(l.number), l.err)
 	}
 	if l.opensChunk {
 		h.check.guard.Advance(time.Now())

@@ -90,5 +90,9 @@ func (o *produceOptions) checkSize(r *kgo.Record) error {
 	if n := len(r.Key) + len(r.Value); n > int(o.limit.bytes) {
 		return fmt.Errorf("%d bytes exceed the max.message.bytes of topic %s, %d", n, o.topic, o.limit.bytes)
 	}
+	if n, fits := admin.FitsBatch(r, int(o.limit.bytes)); !fits {
+		return fmt.Errorf("with its headers and the batch around it, the record's %d bytes exceed the "+
+			"max.message.bytes of topic %s, %d", n, o.topic, o.limit.bytes)
+	}
 	return nil
 }

@@ -2,7 +2,6 @@ package recordcmd
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -15,6 +14,8 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/client/browse"
+	"millrace/internal/format/schema"
+	"millrace/internal/format/serde"
 	"millrace/internal/system/textfile"
 )
 
@@ -30,8 +31,14 @@ type recordInput struct {
 	interactive bool
 	// lines is true if each record is a line, so that a line number identifies where to resume.
 	lines bool
+	// places is nil unless the records are successive JSON values.
+	places *places
 	// checked is true if the records are not sent, so that their memory can be used again.
 	checked bool
+	// records is their number, or 0 if that is not known beforehand.
+	records int
+	// samples are those of a file.
+	samples *samples
 }
 
 // recordSource opens the input. It validates a regular file completely first, so that a bad line writes nothing.
@@ -39,6 +46,7 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 	input := &recordInput{close: func() error { return nil }, fraction: func(time.Duration) float64 { return 0 }}
 	input.ready = func() bool { return true }
 	if len(values) > 0 {
+		input.records = len(values)
 		input.next = func() ([]byte, error) {
 			if len(values) == 0 {
 				return nil, io.EOF
@@ -68,16 +76,19 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 			// PowerShell, cmd and the console end every line with CRLF.
 			o.lineEnds.crlf = runtime.GOOS == "windows"
 		}
-		next, ready := o.reader(in)
+		o.read(input, in)
 		if o.keepsBytes() && input.lines {
-			next = noteByteOrderMark(s, next)
+			input.next = o.noteOtherFormat(s, input.next)
 		}
-		input.next, input.ready = o.noteExport(s, o.trimmed(next)), ready
+		input.next = o.noteExport(s, o.trimmed(input.next))
 		return input, nil
 	}
 	start, err := file.Seek(0, io.SeekCurrent)
 	if err == nil && input.lines {
-		err = o.checkFile(ctx, s, file)
+		err = o.checkHead(file, start)
+	}
+	if err == nil && input.lines {
+		err = o.checkFile(ctx, s, file, input)
 	}
 	if err == nil {
 		_, err = file.Seek(start, io.SeekStart)
@@ -87,8 +98,8 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 		return nil, err
 	}
 	counted := &countedFile{File: file}
-	next, _ := o.reader(counted)
-	input.next, input.fraction = o.noteExport(s, o.trimmed(next)), counted.fraction
+	o.read(input, counted)
+	input.next, input.fraction = o.noteExport(s, o.trimmed(input.next)), counted.fraction
 	return input, nil
 }
 
@@ -105,112 +116,76 @@ func isRegular(f *os.File) bool {
 	return err == nil && st.Mode().IsRegular()
 }
 
-// checkFile reads every line as it will be written.
-func (o *produceOptions) checkFile(ctx context.Context, s *cli.Session, file *os.File) error {
-	o.text = true
-	refuse := func(number int, cause error) error {
-		exit := cli.ExitFailed
-		if expired, ok := errors.AsType[expiredError](cause); ok {
-			exit, number = cli.ExitRefused, expired.line
-		}
-		return &cli.Failure{Exit: exit, Hint: "nothing was written",
-			Message: fmt.Sprintf("line %d of %s: %v", number, cmp.Or(o.file, "the input"), cause)}
-	}
-	var survey crlfSurvey
-	next, _ := o.reader(file)
-	input := &recordInput{lines: true, ready: func() bool { return true }, next: func() ([]byte, error) {
-		line, err := next()
-		if err != nil {
-			return nil, err
-		}
-		return survey.add(&o.lineEnds, line), nil
-	}}
-	input.checked = o.newer == nil
-	ages := o.expiry.newCheck()
-	err := o.eachLine(ctx, input, func(l *inputLine) error {
-		if err := o.checkLine(ctx, l, ages); err != nil {
-			return cmp.Or(ctx.Err(), refuse(l.number, err))
-		}
-		if l.number == 1 && bytes.IndexByte(l.text, 0) >= 0 {
-			s.Note("the input is written unchanged, but its first line %v if it is text", textfile.ErrNUL)
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	if !survey.settled(o.lineEnds.lastHasLF) {
-		return refuse(survey.doubtful, errBinaryCR)
-	}
-	o.lineEnds.crlf = true
-	if err := ages.end(); err != nil {
-		return refuse(0, err)
-	}
-	if err := o.checkNewer(); err != nil {
-		return &cli.Failure{Exit: cli.ExitFailed, Message: err.Error(), Hint: "nothing was written"}
-	}
-	return nil
-}
-
-// checkLine checks that a line is valid, and fits the topic's size limit.
-func (o *produceOptions) checkLine(ctx context.Context, l *inputLine, ages *ageCheck) error {
-	if l.record == nil {
-		return l.err
-	}
-	if _, err := ages.add(ctx, l.number, l.record); err != nil {
-		return err
-	}
-	if err := o.compare(ctx, l.number, l.record, l.written); err != nil {
-		return err
-	}
-	return o.checkSize(l.record)
-}
-
-// reader returns an iterator over the records of the input, and the function for recordInput.ready.
-func (o *produceOptions) reader(in io.Reader) (next func() ([]byte, error), ready func() bool) {
+// read sets the functions with which an input returns its records.
+func (o *produceOptions) read(input *recordInput, in io.Reader) {
 	if o.whole {
 		text, err := io.ReadAll(io.LimitReader(in, lineBytesMax+1))
 		if err == nil && len(text) > lineBytesMax {
 			err = errors.New("the input is larger than 64 MiB")
 		}
 		done := err == nil
-		return func() ([]byte, error) {
+		input.next = func() ([]byte, error) {
 			if !done {
 				return nil, cmp.Or(err, io.EOF)
 			}
 			done = false
 			return text, nil
-		}, func() bool { return true }
+		}
+		return
 	}
-	if o.text || !o.keepsBytes() {
+	if o.marked || (!o.text && !o.keepsBytes()) {
 		in = textfile.NewReader(bufio.NewReaderSize(in, 1<<16))
 	}
 	lines := &lineReader{in: in, split: o.lineEnds.split()}
-	return lines.next, lines.ready
+	input.next, input.ready = lines.next, lines.ready
+	if o.readsValues() {
+		value := &o.schemas.value
+		input.places = new(places)
+		values := &valueReader{lineReader: lines, isFile: o.text, places: input.places,
+			splitsArrays: o.format == "json" || !schema.AcceptsArray(value.parsed, value.options),
+			keepsBlanks:  !o.skips(nil)}
+		input.next, input.ready = values.next, values.ready
+	}
 }
+
+// readsValues reports whether the input is successive JSON values, instead of lines.
+func (o *produceOptions) readsValues() bool { return o.lineEnds.json && o.delimiter == "" }
 
 // keepsBytes reports whether a line is a record's own bytes, which may be binary. Other lines are text.
 func (o *produceOptions) keepsBytes() bool { return o.format == "text" && !o.lineEnds.json }
 
-// noteFirstLine returns next, and prints a note if the first line that it reads matches.
-func noteFirstLine(
-	s *cli.Session, next func() ([]byte, error), matches func([]byte) bool, note string,
-) func() ([]byte, error) {
+// noteFirstLine returns next, and prints the note that a function has for the first line, unless that is "".
+func noteFirstLine(s *cli.Session, next func() ([]byte, error), noteOf func([]byte) string) func() ([]byte, error) {
 	first := true
 	return func() ([]byte, error) {
 		line, err := next()
-		if first && matches(line) {
-			s.Note("%s", note)
+		if first {
+			first = false
+			if note := noteOf(line); note != "" {
+				s.Note("%s", note)
+			}
 		}
-		first = false
 		return line, err
 	}
 }
 
-// noteByteOrderMark returns next, and prints a note if the first line that it reads begins like a marked file.
-func noteByteOrderMark(s *cli.Session, next func() ([]byte, error)) func() ([]byte, error) {
-	return noteFirstLine(s, next, textfile.HasMark,
-		"warning: a pipe keeps its bytes, so the first record begins with a byte-order mark; --file decodes a file")
+// noteOtherFormat returns next, and warns if a pipe begins like a file that would be decoded or refused.
+func (o *produceOptions) noteOtherFormat(s *cli.Session, next func() ([]byte, error)) func() ([]byte, error) {
+	return noteFirstLine(s, next, func(line []byte) string {
+		kind, other := serde.BinaryKindOf(line)
+		if serde.OpensJSON(line) {
+			kind, other = serde.IndentedJSON, true
+		}
+		switch {
+		case textfile.HasMark(line):
+			return "warning: a pipe keeps its bytes, so the first record begins with a byte-order mark; " +
+				"--file decodes a file"
+		case other && !o.lineEnds.keepCR:
+			return fmt.Sprintf("warning: each line becomes a record, but the input seems to be %s: %s",
+				kind.Name, kind.Remedy)
+		}
+		return ""
+	})
 }
 
 // noteExport returns next, and prints a note if its first line is an exported record. Programs store such lines as
@@ -219,8 +194,12 @@ func (o *produceOptions) noteExport(s *cli.Session, next func() ([]byte, error))
 	if o.hasFormat || o.whole {
 		return next
 	}
-	return noteFirstLine(s, next, browse.IsExported,
-		"each line is written as a value; to copy exported records with their keys, add --format json")
+	return noteFirstLine(s, next, func(line []byte) string {
+		if !browse.IsExported(line) {
+			return ""
+		}
+		return "each line is written as a value; to copy exported records with their keys, add --format json"
+	})
 }
 
 // countedFile counts the bytes read from a file.

@@ -15,12 +15,14 @@ import (
 	"millrace/internal/system/textfile"
 )
 
-// jsonFields are those of a record as consume --json prints it, and of the last line of an export that has failed.
-var jsonFields = []string{
+// jsonFields are those of a record as consume --json prints it, of the last line of an export that has failed, and of
+// a line of /t.
+var jsonFields = append([]string{
 	"topic", "partition", "offset", "timestamp", "key", "value", "keyBase64", "valueBase64", "headers",
-	"keySchemaId", "keyDecoded", "keyMessage", "keySchemaGuessed", "keyFormat",
-	"valueSchemaId", "valueDecoded", "valueMessage", "valueSchemaGuessed", "valueFormat", "exportIncomplete",
-}
+	"keySchemaId", "keyDecoded", "keyMessage", "keySchemaGuessed", "keySchemaViolation", "keyFormat",
+	"valueSchemaId", "valueDecoded", "valueMessage", "valueSchemaGuessed", "valueSchemaViolation", "valueFormat",
+	"exportIncomplete",
+}, serde.PageFields...)
 
 var headerFields = []string{"name", "value", "nameBase64", "valueBase64"}
 
@@ -33,6 +35,8 @@ type jsonPart struct {
 	// given is set if the line has the field for the text, even if that is null.
 	given bool
 	sourceView
+	// page has the field for the text too, and those of a line of /t.
+	page serde.PagePart
 }
 
 // jsonLine is a line of --format json. Its topic is ignored, and its offset serves only the check for newer values.
@@ -40,16 +44,22 @@ type jsonLine struct {
 	key, value jsonPart
 	// incomplete is why an export has failed.
 	incomplete string
+	hasOffset  bool
 }
 
 // fromJSON fills a record from a line. The partition is -1 if it names none.
 func (b *recordBuilder) fromJSON(r *kgo.Record, line []byte) error {
 	var recordErr error
 	err := schema.ParseJSON(line, func(object document.Value) error {
-		var l jsonLine
-		err := b.readLine(&l, r, object)
+		l := &b.line
+		*l = jsonLine{}
+		err := b.readLine(l, r, object)
+		if tool := exportingTool(object, err == nil); tool != "" {
+			recordErr = fmt.Errorf("the record %.60q is an export of %s: %s", line, tool, exportRemedy)
+			return nil
+		}
 		if err == nil {
-			recordErr = b.applyLine(&l, r, line)
+			recordErr = b.applyLine(l, r, line)
 		}
 		return err
 	})
@@ -69,14 +79,14 @@ func (b *recordBuilder) fromJSON(r *kgo.Record, line []byte) error {
 }
 
 func (b *recordBuilder) readLine(l *jsonLine, r *kgo.Record, object document.Value) error {
-	r.Partition = -1
+	r.Partition, l.key.page.Part, l.value.page.Part = -1, serde.Key, serde.Value
 	var f serde.Fields
 	for name := range f.Each(object, jsonFields) {
 		switch name {
 		case "topic":
 			f.Is(document.String)
 		case "offset":
-			r.Offset, _ = f.Int(64)
+			r.Offset, l.hasOffset = f.Int(64)
 		case "partition":
 			if partition, ok := f.Int(32); ok {
 				r.Partition = int32(max(partition, -1))
@@ -90,10 +100,12 @@ func (b *recordBuilder) readLine(l *jsonLine, r *kgo.Record, object document.Val
 		case "exportIncomplete":
 			l.incomplete = f.String()
 		default:
-			if field, ok := strings.CutPrefix(name, "key"); ok {
+			if field, ok := strings.CutPrefix(name, "key"); ok && !strings.HasPrefix(field, "_") {
 				b.readPart(&l.key, field, &f)
+			} else if field, ok := strings.CutPrefix(name, "value"); ok {
+				b.readPart(&l.value, field, &f)
 			} else {
-				b.readPart(&l.value, strings.TrimPrefix(name, "value"), &f)
+				serde.ReadPageField(name, &f, &l.key.page, &l.value.page)
 			}
 		}
 	}
@@ -104,7 +116,10 @@ func (b *recordBuilder) readLine(l *jsonLine, r *kgo.Record, object document.Val
 func (b *recordBuilder) readPart(p *jsonPart, field string, f *serde.Fields) {
 	switch field {
 	case "":
-		p.text, p.given = b.arena.keep(f.AppendText(b.arena.free(len(f.Value.Raw())))), true
+		p.page.JSON, p.text, p.given = f.Value, nil, true
+		if f.Value.Kind() == document.String {
+			p.text = b.arena.keep(f.AppendText(b.arena.free(len(f.Value.Raw()))))
+		}
 	case "Base64":
 		p.base64 = f.Base64()
 	case "SchemaId":
@@ -116,12 +131,18 @@ func (b *recordBuilder) readPart(p *jsonPart, field string, f *serde.Fields) {
 		p.message = f.String()
 	case "SchemaGuessed":
 		p.guessed = f.Bool()
+	case "SchemaViolation":
+		p.violates = f.Is(document.String)
 	case "Format":
 		p.format = serde.Format(f.String())
 	}
 }
 
 func readHeaders(f *serde.Fields) (headers []kgo.RecordHeader) {
+	if f.Value.Kind() == document.Object {
+		headers, f.Err = serde.AppendHeaders(nil, f.Value)
+		return headers
+	}
 	if !f.Is(document.Array) {
 		return nil
 	}
@@ -174,25 +195,36 @@ func oneForm(what string, text, base64 []byte) ([]byte, error) {
 	return base64, nil
 }
 
-func (b *recordBuilder) applyLine(l *jsonLine, r *kgo.Record, line []byte) (err error) {
+func (b *recordBuilder) applyLine(l *jsonLine, r *kgo.Record, line []byte) error {
 	if l.incomplete != "" {
 		return fmt.Errorf("the export is incomplete: %.200q", l.incomplete)
 	}
-	if r.Key, err = oneForm("key", l.key.text, l.key.base64); err != nil {
-		return err
-	}
-	if r.Value, err = oneForm("value", l.value.text, l.value.base64); err != nil {
-		return err
-	}
 	// A record must not be null only because its line has no value, since null deletes the key.
-	if r.Value == nil && !l.value.given && l.value.decoded == nil && !b.valueOptional {
+	if v := &l.value; !v.given && v.base64 == nil && v.decoded == nil && !b.valueOptional {
 		return fmt.Errorf(`the record %.60q has no "value"; write "value":null for a tombstone, which deletes its key`,
 			line)
 	}
-	if err := b.choose(&b.schemas.key, r, &l.key.sourceView); err != nil {
+	if l.hasOffset {
+		l.key.page.NoteOffset()
+		l.value.page.NoteOffset()
+	}
+	b.violates = l.key.violates || l.key.page.Violates || l.value.violates || l.value.page.Violates
+	if err := b.applyPart(&b.schemas.key, r, &l.key); err != nil {
 		return err
 	}
-	return b.choose(&b.schemas.value, r, &l.value.sourceView)
+	return b.applyPart(&b.schemas.value, r, &l.value)
+}
+
+func (b *recordBuilder) applyPart(e *encoder, r *kgo.Record, p *jsonPart) error {
+	if p.isOfPage() {
+		return b.applyPagePart(e, r, p)
+	}
+	data, err := oneForm(string(e.part), p.text, p.base64)
+	if err != nil {
+		return err
+	}
+	e.part.Set(r, data)
+	return b.choose(e, r, &p.sourceView)
 }
 
 // choose encodes the decoded form of a key or value if there is a schema for it. Bytes that stay must pass the check.
@@ -220,12 +252,15 @@ func (b *recordBuilder) encodeDecoded(e *encoder, r *kgo.Record, source *sourceV
 	data := schema.AppendHeader(b.arena.free(len(source.decoded)), e.id)
 	if frame, ok := e.part.Frame(r); ok && source.id == e.id && e.options.Message == "" {
 		d, err := serde.Schema{Schema: e.parsed}.DecodeFrame(frame, e.options)
-		if err == nil && (source.message == "" || source.message == d.Message) && d.Shows(source.decoded, e.options) {
+		unedited := err == nil && (source.message == "" || source.message == d.Message) &&
+			d.Shows(source.decoded, e.options)
+		if unedited && (source.violates || d.Violation() == "") {
 			return b.arena.keep(append(data, frame.Payload()...)), nil
 		}
 	}
-	o := e.options
-	o.Message, o.Unambiguous = cmp.Or(o.Message, source.message), true
-	data, err := e.parsed.AppendValue(data, source.value, o)
+	o := b.optionsOf(e)
+	o.Message = cmp.Or(o.Message, source.message)
+	data, err := serde.AppendPayload(data, e.parsed, source.value, o, source.violates)
+	b.addRemarks(e)
 	return b.arena.keep(data), e.explain(err)
 }

@@ -41,9 +41,28 @@ func (o *produceOptions) place(r *kgo.Record) error {
 		return nil
 	}
 	if o.partitions > 0 && int(r.Partition) >= o.partitions {
-		return fmt.Errorf("the record is for partition %d, but topic %s has %s; %s", r.Partition, o.topic, human.Count(o.partitions, "partition"), ignorePartitions)
+		return missingPartition{o, r.Partition, int(r.Partition) + 1}
 	}
 	return nil
+}
+
+// missingPartition refuses a record for a partition that the topic lacks, or would be created without.
+type missingPartition struct {
+	o         *produceOptions
+	partition int32
+	// needed is the number of partitions that would do.
+	needed int
+}
+
+func (m missingPartition) Error() string {
+	topic, has := m.o.topic, human.Count(m.o.partitions, "partition")
+	if !m.o.newTopic || !m.o.text { // the earlier lines of a pipe create the topic
+		return fmt.Sprintf("the record is for partition %d, but topic %s has %s; %s",
+			m.partition, topic, has, ignorePartitions)
+	}
+	return fmt.Sprintf("the record is for partition %d, but topic %s is new, and gets %s by default; "+
+		"create it first with `millrace topic create %s --partitions %d`, or %s",
+		m.partition, topic, has, human.ShellArgument(topic, "TOPIC"), m.needed, ignorePartitions)
 }
 
 // countPartitions returns the topic's number of partitions, or 0 if that is unknown.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/format/schema"
 	"millrace/internal/system/parallel"
 )
 
@@ -33,6 +34,9 @@ type inputLine struct {
 	record *kgo.Record
 	// written is the line's own timestamp.
 	written time.Time
+	// remarks are those of the encoders, or nil. violates means that the line is marked as breaking its schema.
+	remarks  *schema.Remarks
+	violates bool
 	// err is why the line is invalid, or with unread why there is none.
 	err    error
 	unread bool
@@ -102,7 +106,10 @@ func (o *produceOptions) buildChunk(c *chunk, input *recordInput, use func(*inpu
 			return 0
 		}
 		if l.written, l.err = b.build(r, l.text); l.err == nil {
-			l.record = r
+			l.record, l.violates = r, b.violates
+			if b.remarks != (schema.Remarks{}) {
+				l.remarks = new(b.remarks)
+			}
 		}
 		return len(r.Key) + len(r.Value)
 	}

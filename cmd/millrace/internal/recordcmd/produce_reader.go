@@ -11,6 +11,8 @@ import (
 // readBytes is the size of a lineReader's buffers, unless a line needs more.
 const readBytes = 256 << 10
 
+var errLongLine = fmt.Errorf("the line is longer than %d MiB", lineBytesMax>>20)
+
 // lineReader splits an input into lines. Unlike a bufio.Scanner it never overwrites a buffer, so records can point into
 // it.
 type lineReader struct {
@@ -45,7 +47,7 @@ func (l *lineReader) next() ([]byte, error) {
 
 func (l *lineReader) read() {
 	if len(l.data) >= lineBytesMax {
-		l.err = fmt.Errorf("the line is longer than %d MiB", lineBytesMax>>20)
+		l.err = errLongLine
 		return
 	}
 	if len(l.data) == cap(l.data) {

@@ -12,6 +12,7 @@ import (
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/format/serde"
 )
 
 // numberedRecords are records of one partition, with their lines or their positions among the arguments.
@@ -88,14 +89,6 @@ func (n *numberedRecords) explain(err error, input *recordInput) error {
 	return f
 }
 
-// position names a record for the user. They are counted from 1.
-func (input *recordInput) position(number int) string {
-	if input.lines {
-		return fmt.Sprintf("line %d", number)
-	}
-	return fmt.Sprintf("record %d", number)
-}
-
 // explain returns the error of a line with its position.
 func (input *recordInput) explain(l *inputLine) error {
 	switch {
@@ -103,6 +96,9 @@ func (input *recordInput) explain(l *inputLine) error {
 		return l.err
 	case l.unread:
 		return fmt.Errorf("reading records: %w", l.err)
+	}
+	if kind, binary := serde.BinaryKindOf(l.text); binary && l.number == 1 {
+		return fmt.Errorf("the input is %s: %s", kind.Name, kind.Remedy)
 	}
 	return fmt.Errorf("%s: %w", input.position(l.number), l.err)
 }

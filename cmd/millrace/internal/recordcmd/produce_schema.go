@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -51,13 +52,25 @@ func (e *encoder) bare() string { return e.part.Subject("TOPIC") }
 type encoders struct {
 	key, value encoder
 	avroJSON   bool
-	// check is nil with allowMismatch.
+	// check is nil for a line that is only parsed.
 	check         *schemaCheck
 	allowMismatch bool
+	session       *cli.Session
+	keyOrderNote  *sync.Once
+}
+
+// warnOfKeyOrder says once that a key's bytes, and so its partition, are not those of other libraries (decision 123).
+func (o *encoders) warnOfKeyOrder(cause string) {
+	o.keyOrderNote.Do(func() {
+		cli.Printf(o.session.Err, "warning: because of %s, Java and Python write other bytes for this key, which is "+
+			"then another key to partitioning and compaction; to write their bytes, give keyBase64 with --format json\n",
+			human.OneLine(cause))
+	})
 }
 
 func (o *encoders) addFlags(s *cli.Session, c *cobra.Command) {
 	f := c.Flags()
+	o.session, o.keyOrderNote = s, new(sync.Once)
 	o.key, o.value = encoder{part: serde.Key, flags: f}, encoder{part: serde.Value, flags: f}
 	f.VarPF(&o.value, "schema", "", "encode the values, which are JSON, with this schema").NoOptDefVal = o.value.bare()
 	f.VarPF(&o.key, "key-schema", "", "the same for the keys").NoOptDefVal = o.key.bare()

@@ -38,6 +38,8 @@ type tally struct {
 	skipped []int
 	// ended means that no more records are sent; expired, that some timed out with an unknown outcome.
 	ended, expired bool
+	// readAll means that the input has ended without an error.
+	readAll bool
 }
 
 func (t *tally) acknowledge(line int, r *kgo.Record, err error) {
@@ -84,18 +86,22 @@ func (t *tally) stopAt(line int) {
 }
 
 // progressText reports which lines were written, and where to resume.
-func (t *tally) progressText() string {
+func (t *tally) progressText(input *recordInput) string {
 	acknowledged := int(t.done.Load())
 	if acknowledged == 0 && t.expired {
 		return "nothing was acknowledged"
 	}
 	if acknowledged == 0 {
-		return "nothing was written"
+		return nothingWritten
 	}
-	text := fmt.Sprintf("resume from line %d: all earlier lines were written", t.line)
+	unit := "line"
+	if _, _, ok := input.places.record(t.line); ok {
+		unit = "record"
+	}
+	text := fmt.Sprintf("resume from %s: all earlier %ss were written", input.position(t.line), unit)
 	empty, _ := slices.BinarySearch(t.skipped, t.line)
 	if behind := acknowledged - (t.line - 1 - empty); behind > 0 {
-		text += fmt.Sprintf(", as well as %s after it", human.Count(behind, "line"))
+		text += fmt.Sprintf(", as well as %s after it", human.Count(behind, unit))
 	}
 	return text
 }

@@ -24,6 +24,8 @@ type sourceView struct {
 	value   document.Value
 	message string
 	guessed bool
+	// violates means that the source's reader has marked the part as breaking its JSON Schema.
+	violates bool
 	// format is set if it has decoded the bytes, and no schema.
 	format serde.Format
 }
@@ -33,13 +35,16 @@ type sourceView struct {
 type schemaCheck struct {
 	ctx   context.Context
 	topic string
+	// allowsMismatch leaves only the lookups.
+	allowsMismatch bool
 	// mu guards the decoder.
 	mu      sync.Mutex
 	decoder decoder
 }
 
-func newSchemaCheck(ctx context.Context, s *cli.Session, topic string) *schemaCheck {
-	return &schemaCheck{ctx: ctx, topic: topic, decoder: decoder{s: s, misses: map[string]int{}}}
+func newSchemaCheck(ctx context.Context, s *cli.Session, topic string, allowsMismatch bool) *schemaCheck {
+	return &schemaCheck{ctx: ctx, topic: topic, allowsMismatch: allowsMismatch,
+		decoder: decoder{s: s, misses: map[string]int{}}}
 }
 
 // find looks up a schema. With again, one that was missing may have been registered while the input arrives.
@@ -52,7 +57,7 @@ func (c *schemaCheck) find(part serde.Part, ref schemas.Ref, again bool) foundSc
 	return c.decoder.find(c.ctx, schemaRef{part.Subject(c.topic), ref})
 }
 
-// verify checks the part of a record that is copied as it is. c is nil if schemas are not to be checked.
+// verify checks the part of a record that is copied as it is. c may be nil.
 func (c *schemaCheck) verify(r *kgo.Record, part serde.Part, source *sourceView) error {
 	if source.decoded == nil && source.id == 0 {
 		return nil
@@ -61,7 +66,7 @@ func (c *schemaCheck) verify(r *kgo.Record, part serde.Part, source *sourceView)
 	if !framed || source.format != "" {
 		return source.checkUnedited(r, part)
 	}
-	if c == nil {
+	if c == nil || c.allowsMismatch {
 		return nil
 	}
 	// A number in a key can begin like an id. Such bytes need no schema here, but must not get another meaning.
@@ -89,7 +94,7 @@ func (c *schemaCheck) verify(r *kgo.Record, part serde.Part, source *sourceView)
 		problem = fmt.Sprintf("but no %sDecoded to compare with the destination's schema: "+
 			"save the records with access to their registry", part)
 	case source.matches(here, schema.Options{}):
-		return nil
+		return source.checkViolation(&here, part)
 	case source.matchesAvroJSON(here):
 		if !hidesLogicalType(here) {
 			return nil
@@ -124,6 +129,19 @@ func (v *sourceView) checkUnedited(r *kgo.Record, part serde.Part) error {
 	}
 	return fmt.Errorf("%sDecoded is %.200s, which is not what the bytes of the %[1]s mean: to change the %[1]s, "+
 		"edit its bytes and remove %[1]sDecoded, or encode that with %[3]s", part, v.decoded, schemaFlags[part])
+}
+
+// checkViolation refuses a part that breaks the destination's JSON Schema, unless it has broken the source's too.
+func (v *sourceView) checkViolation(here *serde.Decoded, part serde.Part) error {
+	if v.violates {
+		return nil
+	}
+	violation := here.Violation()
+	if violation == "" {
+		return nil
+	}
+	return fmt.Errorf("the %s does not match schema %v at the destination, and its line has no %[1]sSchemaViolation: "+
+		"%[3]s; --%s writes the bytes as they are", part, here.Frame.Ref, human.OneLine(violation), allowMismatchFlag)
 }
 
 // matches reports whether the destination's view is the source's.

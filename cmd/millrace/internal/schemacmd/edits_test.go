@@ -38,7 +38,9 @@ func TestDecimalTextIsStoredAsItsNumber(t *testing.T) {
 	sh.wantLast("prices", "--decode", `{"amount":29.99}`)
 	sh.run(`{"amount":"0.49"}`, "produce prices --schema=latest --avro-json", 0)
 	sh.wantLast("prices", "--avro-json", `{"amount":{"bytes":"\u0031"}}`)
-	sh.run(`{"amount":{"bytes":"1"}}`, "produce prices --schema=latest --avro-json", cli.ExitFailed, `field "amount"`)
+	sh.run(`{"amount":{"bytes":"1.5"}}`, "produce prices --schema=latest --avro-json", cli.ExitFailed, `field "amount.bytes"`)
+	sh.run(`{"amount":{"bytes":"2"}}`, "produce prices --schema=latest --avro-json", 0)
+	sh.wantLast("prices", "--decode", `{"amount":0.50}`)
 }
 
 // recordsPath returns the path at which version 3 of the REST proxy produces.

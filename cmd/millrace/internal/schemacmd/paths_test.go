@@ -121,7 +121,7 @@ func TestACopyThatWouldChangeARecordIsRefused(t *testing.T) {
 	}
 	page := sh.Admin().Get("/t/t").Body
 	sh.Admin().Do("POST", "/t/other", page, "Content-Type", "application/x-ndjson").Want(422, "context")
-	edited := strings.Replace(page, `"id":7`, `"id":8`, 1)
+	edited := strings.Replace(page, `{"Refund":{"id":7}}`, `{"id":8}`, 1)
 	sh.Admin().Do("POST", "/t/t-copy", edited, "Content-Type", "application/x-ndjson").Want(422, "fits both")
 }
 

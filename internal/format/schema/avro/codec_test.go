@@ -59,7 +59,7 @@ var conversions = []struct{ schema, payload, plain, avroJSON string }{
 	{`{"type":"map","values":["null","int"]}`, "020261020200", `{"a":1}`, `{"a":{"int":1}}`},
 	{`["null","long","double"]`, "040000000000000040", `2.0`, `{"double":2.0}`},
 	{`["int","long"]`, "028080808010", `2147483648`, `{"long":2147483648}`},
-	{`["int",{"type":"map","values":"int"}]`, "020206696e740200", `{"int":1}`, `{"map":{"int":1}}`},
+	{`["int",{"type":"map","values":"int"}]`, "020206696e740200", `{"map":{"int":1}}`, ""},
 	{`["null",{"type":"enum","name":"E","symbols":[]}]`, "00", `null`, ""},
 	{twoRecords, "0202", `{"b":1}`, `{"n.B":{"b":1}}`},
 	{linkedList, "0200", `{"next":{"next":null}}`, `{"next":{"L":{"next":null}}}`},

@@ -14,7 +14,7 @@ type constraint uint8
 const (
 	uuidString constraint = iota + 1
 	bigDecimal
-	// invalidDecimal has no usable precision or scale.
+	// invalidDecimal has no usable precision or scale, or is marked in a way that Avro ignores.
 	invalidDecimal
 )
 

@@ -16,15 +16,26 @@ type decoder struct {
 	out      *document.Document
 	memory   schema.Allowance
 	avroJSON bool
+	// notesMaps is that of the options.
+	notesMaps bool
+	// trials is the budget for finding out whether a union's plain JSON returns to its branch.
+	trials int
+	// tried is the buffer for the payloads of those trials.
+	tried []byte
 	// members is a stack of the entries of the maps that are open.
 	members []document.Member
 }
 
-// memberBytes is the memory of a document.Member.
-const memberBytes = 56
+const (
+	// memberBytes is the memory of a document.Member.
+	memberBytes = 56
+	// movesPerUnit is how many bytes of text may be moved for a unit of the budget.
+	movesPerUnit = 4
+)
 
 func (s *parsed) Decode(payload []byte, o schema.Options) ([]byte, error) {
 	d := decoder{rest: payload, budget: budgetFor(payload), out: o.Document(payload), avroJSON: o.AvroJSON}
+	d.notesMaps, d.trials = o.NotesMaps, d.budget+defaultsBudget/2
 	d.memory.Begin(payload)
 	defer d.memory.Release()
 	if err := d.decode(s.root, 0); err != nil {
@@ -137,9 +148,9 @@ func (d *decoder) text(n *node) (err error) {
 		addString(d.out, data)
 	case !d.avroJSON && n.logical.addBinary(d.out, data):
 	case n.logical.isDecimal() && looksLikeNumber(data): // the escape tells the encoder that these are bytes
-		d.out.Add(document.String, appendEscapingFirst(d.out.Text, data))
+		d.out.Add(document.Latin1, appendEscapingFirst(d.out.Text, data))
 	default:
-		d.out.Add(document.String, appendBytes(d.out.Text, data))
+		d.out.Add(document.Latin1, appendBytes(d.out.Text, data))
 	}
 	return err
 }
@@ -173,8 +184,11 @@ func (d *decoder) union(n *node, depth int) error {
 	if branch.kind != kindNull {
 		d.budget -= containerCost + len(branch.fullName)
 	}
-	if branch.kind == kindNull || !d.avroJSON {
+	switch {
+	case branch.kind == kindNull:
 		return d.decode(branch, depth+1)
+	case !d.avroJSON:
+		return d.plainBranch(n, i, depth)
 	}
 	opened := d.out.Open(document.Object)
 	addName(d.out, branch.label())
@@ -212,7 +226,6 @@ func (d *decoder) entries(n *node, depth int) error {
 		return err
 	}
 	// Each enclosing map may move the text again.
-	const movesPerUnit = 4
 	d.budget -= d.out.SortMembers(d.members[first:]) / movesPerUnit
 	d.members = d.members[:first]
 	d.out.Close(document.Object, opened)

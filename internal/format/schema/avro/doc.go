@@ -18,7 +18,7 @@
 // decode.go writes JSON straight from a payload, and encode.go a payload from parsed JSON (decision 123):
 //
 //	                       plain JSON                   Avro's JSON
-//	union                  3                            {"int":3}
+//	union                  3, or {"long":3} if needed   {"int":3}
 //	bytes, fixed           a character for each byte    the same
 //	decimal                12.50                        as bytes
 //	date                   "2024-02-29"                 a number
@@ -29,6 +29,9 @@
 //
 // Encoding accepts both forms of a union, a date, a time and a timestamp. A missing field takes its default, or null if its type
 // allows that. An unknown field is an error. The entries of a map are sorted, so equal values get equal bytes.
+//
+// Plain JSON names a union's branch wherever the value alone would be read as another one, or refused because it
+// fits two. encode_union.go has that rule, and decode_union.go asks it (decision 158).
 //
 // row.go decodes payloads for Iceberg tables.
 package avro

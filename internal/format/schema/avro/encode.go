@@ -51,16 +51,41 @@ type encoder struct {
 	budget, depth int
 	// maxOut is the length of out at which no further default is written.
 	maxOut      int
-	unambiguous bool
-	// doubts counts the decimals in out that were read as bytes, but could be digits. With refuseDoubts they are
-	// errors.
-	doubts       int
-	refuseDoubts bool
+	firstBranch bool
+	noted       noted
 
 	// slots is a stack of the values of the open records' fields, and entries one of the open maps' entries.
 	slots   []document.Value
 	entries []entry
 	text    []byte
+}
+
+// noted is what the encoder has seen in the values that it has written. An objection ends no search for a branch,
+// because the enclosing value may yet turn out to be of another branch or notation.
+type noted struct {
+	// refusal stands whatever the other values of the input are.
+	refusal *objection
+	// asBytes is a decimal that was read as bytes, but could be digits. asDigits is one that can only be digits.
+	asBytes, asDigits *objection
+	showsAvro         bool
+}
+
+// objection is a reason to refuse a part of the value.
+type objection struct {
+	at    document.Value
+	cause error
+}
+
+// in returns the objection as an error of the whole value, or nil for nil.
+func (o *objection) in(root document.Value) error {
+	if o == nil {
+		return nil
+	}
+	err := o.cause
+	for _, name := range slices.Backward(root.PathTo(o.at)) {
+		err = within(name, err)
+	}
+	return errors.New(err.Error()) // it refers to the document
 }
 
 type entry struct {
@@ -78,14 +103,18 @@ func (s *parsed) AppendValue(b []byte, v document.Value, o schema.Options) ([]by
 	}
 	e := encoders.Get().(*encoder)
 	defer e.release()
-	const bytesPerByte = 8 // of a double, whose JSON may have one digit
-	e.unambiguous, e.maxOut = o.Unambiguous, len(b)+likelyDefaults+bytesPerByte*len(v.Raw())
-	err := e.root(b, s.root, v, o.AvroJSON)
+	e.firstBranch, e.maxOut = o.FirstBranch, len(b)+likelyOutput(v.Raw())
+	remarks, err := e.root(b, s.root, v, o.AvroJSON)
 	if err != nil && errors.Is(err, errManyDefaults) {
 		expanding.Lock()
 		defer expanding.Unlock()
 		e.maxOut = math.MaxInt
-		err = e.root(b, s.root, v, o.AvroJSON)
+		remarks, err = e.root(b, s.root, v, o.AvroJSON)
+	}
+	if err == nil && o.Remarks == nil {
+		err = remarks.Judge(&remarks)
+	} else if err == nil {
+		*o.Remarks = remarks
 	}
 	switch {
 	case err == nil:
@@ -94,6 +123,12 @@ func (s *parsed) AppendValue(b []byte, v document.Value, o schema.Options) ([]by
 		return nil, err
 	}
 	return nil, errors.New(err.Error()) // it refers to the document
+}
+
+// likelyOutput returns the size that the payload for a JSON text has at most, unless it has many defaults.
+func likelyOutput(text []byte) int {
+	const bytesPerByte = 8 // of a double, whose JSON may have one digit
+	return likelyDefaults + bytesPerByte*len(text)
 }
 
 func (e *encoder) release() {
@@ -106,27 +141,39 @@ func (e *encoder) release() {
 
 // root writes a whole value in one notation. Reading a part of it in each would take "19.99" for bytes beside an
 // untagged union.
-func (e *encoder) root(b []byte, n *node, v document.Value, avroJSON bool) error {
+func (e *encoder) root(b []byte, n *node, v document.Value, avroJSON bool) (r schema.Remarks, _ error) {
 	attempt := func(how notation) error {
-		e.out, e.notation, e.budget, e.doubts = b, how, defaultsBudget+budgetFor(v.Raw()), 0
+		e.out, e.notation, e.budget, e.noted = b, how, defaultsBudget+budgetFor(v.Raw()), noted{}
 		return e.value(n, v)
 	}
 	if !avroJSON {
-		return attempt(plainNotation)
+		if err := attempt(plainNotation); err != nil {
+			return r, err
+		}
+		return r, e.noted.refusal.in(v)
 	}
 	strictErr := attempt(avroNotation)
-	if strictErr == nil && e.doubts > 0 {
-		e.refuseDoubts = true
-		return attempt(avroNotation)
+	if strictErr == nil {
+		r.ShowsAvro = e.noted.showsAvro
+		if e.noted.asDigits == nil {
+			r.UnlessAvro = e.noted.asBytes.in(v)
+			return r, e.noted.refusal.in(v)
+		}
+		r.IfAvro, strictErr = e.noted.asDigits.in(v), errPlain
 	}
-	if strictErr == nil || isFinal(strictErr) {
-		return strictErr
+	if isFinal(strictErr) {
+		return r, strictErr
 	}
-	plainErr := attempt(plainNotation)
-	if plainErr == nil || isFinal(plainErr) || errors.Is(strictErr, errPlain) {
-		return plainErr
+	r.ShowsPlain = true
+	switch plainErr := attempt(plainNotation); {
+	case plainErr == nil:
+		return r, e.noted.refusal.in(v)
+	case r.ShowsAvro:
+		return r, r.IfAvro
+	case isFinal(plainErr) || errors.Is(strictErr, errPlain):
+		return r, plainErr
 	}
-	return strictErr
+	return r, strictErr
 }
 
 func (e *encoder) value(n *node, v document.Value) error {
@@ -140,7 +187,7 @@ func (e *encoder) value(n *node, v document.Value) error {
 	e.depth++
 	switch got := v.Kind(); {
 	case n.kind == kindUnion:
-		err = e.union(n, v)
+		_, err = e.union(n, v)
 	case got == document.Object && n.kind == kindRecord:
 		err = e.record(n, v)
 	case got == document.Object && n.kind == kindMap:
@@ -253,15 +300,20 @@ func (e *encoder) fields(n *node, v document.Value, slots []document.Value) erro
 
 var errMissing = errors.New("it is missing and has no default")
 
+// isRequired reports whether a field has no default, and cannot be null.
+func (f *field) isRequired() bool {
+	return f.defaultValue == nil && f.typ.kind != kindNull && f.typ.branchByLabel[string(kindNull)] == nil
+}
+
 // missing writes a field's default, or else null.
 func (e *encoder) missing(f *field) error {
 	if f.defaultValue == nil {
-		e.budget -= 4 * valueCost
-		if null := f.typ.branchByLabel[string(kindNull)]; null != nil && null.kind == kindNull {
-			e.budget -= len(f.typ.branches)
-			e.long(int64(slices.Index(f.typ.branches, null)))
-		} else if f.typ.kind != kindNull {
+		e.budget -= 4*valueCost + len(f.typ.branches)
+		if f.isRequired() {
 			return errMissing
+		}
+		if f.typ.kind == kindUnion {
+			e.long(int64(slices.Index(f.typ.branches, f.typ.branchByLabel[string(kindNull)])))
 		}
 		return nil
 	}

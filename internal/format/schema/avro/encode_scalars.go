@@ -2,12 +2,14 @@ package avro
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"math"
 	"strconv"
 	"time"
+	"unicode"
 	"unicode/utf8"
 
 	"millrace/internal/format/decimal"
@@ -122,24 +124,38 @@ func (e *encoder) binary(n *node, v document.Value, text []byte) error {
 		e.out = data
 		return nil
 	}
+	if !l.isDecimal() || e.notation == defaultNotation {
+		return e.characters(n, text)
+	}
 	// An escape shows that the characters stand for bytes.
-	mayBeDigits := l.isDecimal() && e.notation != defaultNotation && v.Raw()[1] != '\\' && looksLikeNumber(text)
-	if mayBeDigits && l.precision == 0 {
-		return fmt.Errorf("%s would be stored as the bytes of its characters, because the type is no decimal with a "+
-			"valid precision and scale; write bytes with escapes, as in %s", schema.Excerpt(v), escapeFirst(text))
+	if v.Raw()[1] != '\\' && looksLikeNumber(text) {
+		return e.numberLike(n, v, text)
 	}
-	err := e.characters(n, text)
-	switch {
-	case !mayBeDigits:
-	case err != nil:
-		return errPlain
-	case e.refuseDoubts:
-		return fmt.Errorf("%s can mean a number, or a decimal's bytes as in Avro's JSON encoding; "+
-			"write a JSON number without quotes, or the bytes as %s", schema.Excerpt(v), escapeFirst(text))
+	if e.notation == avroNotation && bytes.ContainsFunc(text, unicode.IsControl) {
+		e.noted.showsAvro = true
+	}
+	return e.characters(n, text)
+}
+
+// numberLike writes a string that looks like a number as the bytes of a decimal, and notes why it may be refused.
+func (e *encoder) numberLike(n *node, v document.Value, text []byte) error {
+	doubt := numberDoubt{v, n.logical.precision > 0}
+	if e.notation == plainNotation {
+		return doubt
+	}
+	switch err := e.characters(n, text); {
+	case err == nil && hasDecimalPoint(text):
+		e.noted.refusal = cmp.Or(e.noted.refusal, &objection{v, doubt})
+	case err == nil:
+		e.noted.asBytes = cmp.Or(e.noted.asBytes, &objection{v, doubt})
+	case !doubt.takesDigits:
+		return doubt
+	case hasDecimalPoint(text):
+		e.noted.asDigits = cmp.Or(e.noted.asDigits, &objection{v, digitsAmongBytes{v}})
 	default:
-		e.doubts++
+		return errPlain
 	}
-	return err
+	return nil
 }
 
 // characters writes a byte for each character.
@@ -170,6 +186,9 @@ func (e *encoder) digits(n *node, v document.Value, text []byte) error {
 		unscaled.Exponent += l.scale
 	}
 	switch {
+	case !ok && v.Kind() == document.String && bytes.ContainsFunc(text, unicode.IsControl):
+		return fmt.Errorf("%s is not a decimal number; its bytes belong in a value that is wholly in Avro's JSON "+
+			"encoding, as the REST proxy and `produce --avro-json` read it", schema.Excerpt(v))
 	case !ok:
 		return fmt.Errorf("%s is not a decimal number", schema.Excerpt(v))
 	case !unscaled.IsInteger():

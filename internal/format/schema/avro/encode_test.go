@@ -28,7 +28,8 @@ func TestDecimalTextIsNeverStoredAsItsCharacters(t *testing.T) {
 	two := record(`{"name":"a","type":`+wide+`}`, `{"name":"b","type":["null","int"]}`)
 	for _, c := range []struct{ schema, json, want string }{
 		{nullable, `"19.99"`, "020407cf"},
-		{nullable, `{"bytes":"19.99"}`, "020407cf"},
+		{nullable, `{"bytes":"19.99"}`, "is a number in quotes"},
+		{nullable, `{"bytes":19.99}`, "020407cf"},
 		{nullable, `{"bytes":"\u0007Ï"}`, "020407cf"},
 		{nullable, `"N/A"`, "is not a decimal number"},
 		{price, `"19.99"`, "0407cf"},

@@ -2,7 +2,6 @@ package avro
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,99 +10,132 @@ import (
 	"millrace/internal/format/document"
 )
 
-var errAmbiguous = errors.New("the value's branch of the union is not known")
-
 // isFinal reports whether an error ends the search for a union's branch.
 func isFinal(err error) bool {
 	if located, ok := err.(*valueError); ok {
 		err = located.cause
 	}
-	return err == errExpansion || err == errDepth || err == errManyDefaults || errors.Is(err, errAmbiguous)
+	return err == errExpansion || err == errDepth || err == errManyDefaults
 }
 
-// union takes the first branch that accepts the value. An object such as {"int":3} may be a tagged value, a map or a
-// record. Avro's notation has only the first, and the plain one tries that last.
-func (e *encoder) union(n *node, v document.Value) error {
+// union writes a value, and returns its branch (decision 158). An object such as {"int":3} is the branch that it names,
+// if that accepts its member. Avro's notation has only this form.
+func (e *encoder) union(n *node, v document.Value) (int, error) {
 	e.budget -= len(n.branches)
 	if e.notation == avroNotation && v.Kind() != document.Null {
-		if tagged := taggedBranch(n, v); tagged >= 0 {
-			return e.branch(n, tagged, v.First().Next())
-		}
-		return errPlain
+		e.noted.showsAvro = true // it counts only if the whole value is valid
+		return e.tagged(n, v, errPlain)
 	}
+	takesFirst := e.firstBranch || e.notation == defaultNotation
 	var failure error
-	// The error to report is that of the branch which got furthest.
-	fail := func(err error) {
-		if progress(err) > progress(failure) {
-			failure = err
+	if !takesFirst {
+		at, err := e.tagged(n, v, nil)
+		if at >= 0 || isFinal(err) {
+			return at, err
 		}
+		failure = err
 	}
 	var buffer [8]int
-	candidates := appendCandidates(buffer[:0], n, v, e.notation)
+	at, err := e.choose(n, e.candidates(buffer[:0], n, v, takesFirst), v, !takesFirst && v.Kind() == document.Object)
+	if at >= 0 || isFinal(err) {
+		return at, err
+	}
+	if takesFirst && e.notation == plainNotation {
+		if at, failure = e.tagged(n, v, nil); at >= 0 || isFinal(failure) {
+			return at, failure
+		}
+	}
+	if err = furthest(err, failure); progress(err) == 0 {
+		return -1, mismatch{n, v}
+	}
+	return -1, err
+}
+
+// furthest returns the error of the branch that has accepted more of the value, or else the first that is not nil.
+func furthest(first, second error) error {
+	if first == nil || progress(second) > progress(first) {
+		return second
+	}
+	return first
+}
+
+// tagged writes an object's only member as the branch that it names. It returns untagged if there is no such branch.
+func (e *encoder) tagged(union *node, v document.Value, untagged error) (int, error) {
+	if v.Kind() != document.Object || v.First() == v.Next() || v.First().Next().Next() != v.Next() {
+		return -1, untagged
+	}
+	var buffer [2]int
+	named := union.appendNamed(buffer[:0], v.First().Unquoted())
+	if len(named) == 0 {
+		return -1, untagged
+	}
+	return e.choose(union, named, v.First().Next(), true)
+}
+
+// appendNamed lists the branch of a union with a full name, or else those with such a simple name.
+func (n *node) appendNamed(named []int, name []byte) []int {
+	if branch := n.branchByLabel[string(name)]; branch != nil {
+		return append(named, slices.Index(n.branches, branch))
+	}
+	for i, b := range n.branches {
+		if b.kind.named() && b.name.simple == string(name) {
+			named = append(named, i)
+		}
+	}
+	return named
+}
+
+// choose writes a value as the first candidate that accepts it, and returns that, or -1. With unique, it objects if
+// another candidate accepts it too.
+func (e *encoder) choose(union *node, candidates []int, v document.Value, unique bool) (_ int, failure error) {
 	for i, at := range candidates {
-		switch err := e.branch(n, at, v); {
-		case err == nil:
-			return e.checkOnlyBranch(n, candidates[i:], v)
+		switch err := e.branch(union, at, v); {
 		case isFinal(err):
-			return err
+			return -1, err
+		case err != nil:
+			failure = furthest(failure, err)
+		case unique:
+			return at, e.objectToRival(union, candidates[i:], v)
 		default:
-			fail(err)
+			return at, nil
 		}
 	}
-	if tagged := taggedBranch(n, v); tagged >= 0 && e.notation == plainNotation {
-		err := e.branch(n, tagged, v.First().Next())
-		if err == nil || isFinal(err) {
-			return err
-		}
-		fail(err)
-	}
-	if failure == nil {
-		return mismatch{n, v}
-	}
-	return failure
+	return -1, failure
 }
 
 // branch writes a value as one of a union's branches, or else nothing.
 func (e *encoder) branch(union *node, at int, v document.Value) error {
-	start := len(e.out)
+	start, before := len(e.out), e.noted
 	e.long(int64(at))
 	err := e.value(union.branches[at], v)
 	if err != nil {
-		e.out = e.out[:start]
+		e.out, e.noted = e.out[:start], before
 	}
 	return err
 }
 
-// checkOnlyBranch implements Options.Unambiguous for the first candidate. A number has the same value in every branch
-// that it fits.
-func (e *encoder) checkOnlyBranch(union *node, candidates []int, v document.Value) error {
-	if !e.unambiguous || e.notation == defaultNotation || v.Kind() == document.Number {
-		return nil
-	}
-	for _, at := range candidates[1:] {
-		chosen, other := union.branches[candidates[0]], union.branches[at]
-		if err := e.branch(union, at, v); err == nil {
-			return fmt.Errorf(`%w: it fits both %s and %s; name one, as in {%q: ...}`,
-				errAmbiguous, chosen, other, other.label())
-		} else if isFinal(err) {
+// objectToRival notes a refusal if another candidate than the first accepts a value. It returns only final errors.
+func (e *encoder) objectToRival(union *node, candidates []int, v document.Value) error {
+	for i := 1; i < len(candidates) && e.noted.refusal == nil; i++ {
+		end := len(e.out)
+		err := e.branch(union, candidates[i], v)
+		if isFinal(err) {
 			return err
+		}
+		if err == nil {
+			e.out = e.out[:end]
+			e.noted.refusal = &objection{v, ambiguity{union.branches[candidates[0]], union.branches[candidates[i]]}}
 		}
 	}
 	return nil
 }
 
-// taggedBranch returns the branch that an object's only member names in full, or else by its simple name, or -1.
-func taggedBranch(union *node, v document.Value) int {
-	if v.Kind() != document.Object || v.First() == v.Next() || v.First().Next().Next() != v.Next() {
-		return -1
-	}
-	tag := v.First().Unquoted()
-	if branch := union.branchByLabel[string(tag)]; branch != nil {
-		return slices.Index(union.branches, branch)
-	}
-	return slices.IndexFunc(union.branches, func(b *node) bool {
-		return b.kind.named() && b.name.simple == string(tag)
-	})
+// ambiguity is a value that fits two branches.
+type ambiguity struct{ first, second *node }
+
+func (a ambiguity) Error() string {
+	return fmt.Sprintf("the value fits both %s and %s of its union; name the branch, as in {%s: ...} or {%s: ...}",
+		a.first, a.second, quote(a.first.label()), quote(a.second.label()))
 }
 
 // progress ranks errors by how much of the value was accepted.
@@ -122,24 +154,83 @@ func progress(err error) int {
 	return 1
 }
 
-// appendCandidates lists the branches that may accept a value, in the order in which to try them: for a number, those
-// that change it least come first. A default belongs to the first branch that accepts it.
-func appendCandidates(candidates []int, union *node, v document.Value, how notation) []int {
+// candidates lists the branches that may accept a value, in the order in which to try them. A default belongs to the
+// first branch that accepts it.
+func (e *encoder) candidates(list []int, union *node, v document.Value, takesFirst bool) []int {
 	for i, branch := range union.branches {
 		if mayAccept(branch, v.Kind()) {
-			candidates = append(candidates, i)
+			list = append(list, i)
 		}
 	}
-	if len(candidates) > 1 && v.Kind() == document.Number && how != defaultNotation {
-		hasDecimal := slices.ContainsFunc(candidates, func(i int) bool {
-			return union.branches[i].logical.precision > 0
-		})
-		slices.SortStableFunc(candidates, func(a, b int) int {
-			return distortion(union.branches[a].kind, v.Raw(), hasDecimal) -
-				distortion(union.branches[b].kind, v.Raw(), hasDecimal)
-		})
+	switch got := v.Kind(); {
+	case len(list) < 2 || e.notation == defaultNotation:
+	case got == document.Number:
+		sortByDistortion(list, union, v.Raw())
+	case got == document.String && !takesFirst:
+		putTextFirst(list, union)
+	case got == document.Object:
+		fitting := slices.DeleteFunc(slices.Clone(list), func(i int) bool { return !e.mayFit(union.branches[i], v) })
+		if len(fitting) > 0 { // otherwise each branch is tried for its error
+			return fitting
+		}
 	}
-	return candidates
+	return list
+}
+
+// sortByDistortion puts the branches first that change a number least.
+func sortByDistortion(candidates []int, union *node, number []byte) {
+	hasDecimal := slices.ContainsFunc(candidates, func(i int) bool { return union.branches[i].logical.precision > 0 })
+	slices.SortStableFunc(candidates, func(a, b int) int {
+		return distortion(union.branches[a].kind, number, hasDecimal) -
+			distortion(union.branches[b].kind, number, hasDecimal)
+	})
+}
+
+// putTextFirst moves bytes, fixed, decimals and floats behind the branch string, if the union has that.
+func putTextFirst(candidates []int, union *node) {
+	if union.branchByLabel[string(kindString)] == nil {
+		return
+	}
+	rank := func(i int) int {
+		switch union.branches[i].kind {
+		case kindBytes, kindFixed, kindFloat, kindDouble:
+			return 1
+		}
+		return 0
+	}
+	slices.SortStableFunc(candidates, func(a, b int) int { return rank(a) - rank(b) })
+}
+
+// mayFit compares an object with a record's own fields, without those further inside. Trying each record in full would
+// take time that doubles with each level of a recursive schema.
+func (e *encoder) mayFit(n *node, object document.Value) bool {
+	if n.kind != kindRecord {
+		return true
+	}
+	missing := 0
+	for name, end := object.First(), object.Next(); name != end; name = name.Next().Next() {
+		e.budget -= valueCost + len(name.Raw())
+		f, v := n.fieldByName[string(name.Unquoted())], name.Next()
+		switch {
+		case f == nil, f.typ.kind != kindUnion && !mayAccept(f.typ, v.Kind()):
+			return false
+		case f.typ.kind == kindEnum:
+			e.budget -= len(v.Raw())
+			if !f.typ.hasSymbol(string(v.Unquoted())) {
+				return false
+			}
+		}
+		if f.isRequired() {
+			missing--
+		}
+	}
+	e.budget -= len(n.fields)
+	for _, f := range n.fields {
+		if f.isRequired() {
+			missing++
+		}
+	}
+	return missing <= 0
 }
 
 func mayAccept(n *node, got document.Kind) bool {

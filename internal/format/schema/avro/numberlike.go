@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"millrace/internal/format/document"
+	"millrace/internal/format/schema"
 )
 
 // numberSigns may surround the digits of a number. The last bytes are the no-break space and the currency signs of
@@ -18,6 +21,9 @@ var missingNumbers = []string{"nan", "inf", "infinity", "null", "nil", "none", "
 // looksLikeNumber reports whether text, in UTF-8 or Latin-1, is a number as people write it, or a word for a missing
 // one. Such a string is more likely a mistake than the bytes of a decimal.
 func looksLikeNumber(text []byte) bool {
+	if hasDecimalPoint(text) {
+		return true
+	}
 	if len(text) > 2 && text[0] == '(' && text[len(text)-1] == ')' { // a negative amount in accounting
 		text = text[1 : len(text)-1]
 	}
@@ -32,6 +38,49 @@ func looksLikeNumber(text []byte) bool {
 		}
 	}
 	return hasDigit
+}
+
+// hasDecimalPoint reports whether text is two or more ASCII digits with one point, such as 19.99, perhaps with a sign
+// or white space. Bytes have that form so rarely that it is refused in any input. With a single digit they would not:
+// "5." is the price 136.14.
+func hasDecimalPoint(text []byte) bool {
+	digits, points := 0, 0
+	for _, c := range bytes.TrimLeft(bytes.TrimSpace(text), "+-") {
+		switch {
+		case isDigit(c):
+			digits++
+		case c == '.':
+			points++
+		default:
+			return false
+		}
+	}
+	return digits >= 2 && points == 1
+}
+
+// numberDoubt refuses a string that looks like a number as the bytes of a decimal.
+type numberDoubt struct {
+	got document.Value
+	// takesDigits is false for a decimal without a valid precision.
+	takesDigits bool
+}
+
+func (d numberDoubt) Error() string {
+	got, escaped := schema.Excerpt(d.got), escapeFirst(d.got.Unquoted())
+	if d.takesDigits {
+		return fmt.Sprintf("%s can mean a number, or a decimal's bytes as in Avro's JSON encoding; "+
+			"write a JSON number without quotes, or the bytes as %s", got, escaped)
+	}
+	return fmt.Sprintf("%s would be stored as the bytes of its characters, because the type is no decimal with a "+
+		"valid precision and scale; write bytes with escapes, as in %s", got, escaped)
+}
+
+// digitsAmongBytes refuses a number in quotes in an input whose decimals are bytes.
+type digitsAmongBytes struct{ got document.Value }
+
+func (d digitsAmongBytes) Error() string {
+	return schema.Excerpt(d.got) + " is a number in quotes, but the input is in Avro's JSON encoding, in which a " +
+		"decimal's string has its bytes; write a JSON number without quotes"
 }
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }

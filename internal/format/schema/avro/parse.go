@@ -23,6 +23,7 @@ type parser struct {
 	defined       []*node // the named types of this text
 	unions        []*node
 	pending       []**node // the places that hold a node of kindPending
+	marked        []**node // the places whose type has the attributes of a decimal
 	depth, fields int
 	defaults      defaultChecker
 }
@@ -77,6 +78,9 @@ func (p *parser) parseInto(place **node, v *value, space string) (err error) {
 		*place, err = p.parseUnion(v, space)
 	case jsonObject:
 		*place, err = p.parseObject(v, space)
+		if marksDecimal(v) {
+			p.marked = append(p.marked, place)
+		}
 	case jsonNull:
 		err = errors.New(`null is not a type: write "null" in quotes`)
 	default:
@@ -204,6 +208,12 @@ func (p *parser) resolve() error {
 			}
 			union.branchByLabel[label] = branch
 		}
+	}
+	for _, n := range p.defined {
+		markDecimalFields(n)
+	}
+	for _, n := range p.marked {
+		markDecimal(*n)
 	}
 	if p.stored {
 		return nil

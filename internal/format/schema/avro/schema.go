@@ -14,6 +14,7 @@ const maxImportBytes = 16 * schema.MaxBytes
 type parsed struct {
 	root      *node
 	canonical string
+	overlaps  bool
 }
 
 // Parse parses an Avro schema.
@@ -36,7 +37,7 @@ func Parse(source schema.Source) (schema.Schema, error) {
 		}
 		canonical = printer{}.print(again)
 	}
-	return &parsed{root, canonical}, nil
+	return &parsed{root, canonical, hasOverlap(root)}, nil
 }
 
 // parseImports returns the named types that the references define.
@@ -90,5 +91,13 @@ func (s *parsed) RecordName(payload []byte) string {
 	}
 	return n.fullName
 }
+
+// AcceptsArray implements schema.AcceptsArray.
+func (s *parsed) AcceptsArray(schema.Options) bool {
+	return s.root.kind == kindArray || s.root.branchByLabel[string(kindArray)] != nil
+}
+
+// HasOverlappingUnion implements schema.HasOverlappingUnion.
+func (s *parsed) HasOverlappingUnion() bool { return s.overlaps }
 
 func (s *parsed) HasField(name string) bool { return s.root.fieldByName[name] != nil }

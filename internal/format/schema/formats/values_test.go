@@ -44,7 +44,7 @@ func TestInputAsPeopleSaveIt(t *testing.T) {
 }
 
 func TestLargeConversionsWaitForMemory(t *testing.T) {
-	text := []byte(`{"n":[` + strings.Repeat("1,", 100_000) + "1]}")
+	text := []byte(`{"n":[` + strings.Repeat("1,", 150_000) + "1]}")
 	for format, source := range map[schema.Type]string{
 		schema.Avro: `{"type":"map","values":{"type":"array","items":"int"}}`, schema.JSON: "{}",
 		schema.Protobuf: "message M { repeated int32 n = 1; }",

@@ -1,21 +1,33 @@
 package jsonschema
 
 import (
+	"unicode/utf8"
+
 	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
 )
 
-// Decode returns a valid payload as JSON on one line.
+// Decode returns a well-formed payload as JSON on one line, even if it breaks the schema: Java's serializer does not
+// validate by default, and its deserializer reads such records.
 func (s *parsed) Decode(payload []byte, o schema.Options) ([]byte, error) {
-	if err := s.Validate(payload); err != nil {
-		return nil, err
+	valid, compact := document.Check(payload)
+	if !valid || !utf8.Valid(payload) {
+		return nil, s.Validate(payload) // it names the cause
 	}
+	size := len(payload)
+	if o.Into != nil && o.Into.Indexed {
+		size += document.IndexSize(payload)
+	}
+	defer schema.Reserve(size)()
 	out := o.Document(payload)
-	out.Text = document.AppendCompact(out.Text, payload)
+	if compact {
+		out.Text = append(out.Text, payload...)
+	} else {
+		out.Text = document.AppendCompact(out.Text, payload)
+	}
 	if !out.Indexed {
 		return out.Text, nil
 	}
-	defer schema.Reserve(document.IndexSize(out.Text))()
 	if err := out.Index(); err != nil {
 		return nil, err
 	}

@@ -59,9 +59,9 @@ func TestTexts(t *testing.T) {
 		if got, err := convert([]byte("{\n \"b\": 1.0, \"a\": 2}"), schema.Options{}); string(got) != `{"b":1.0,"a":2}` {
 			t.Errorf("got %s, %v, want the compact record", got, err)
 		}
-		_, err := convert([]byte(`[]`), schema.Options{})
-		wantError(t, err, "$: got array, want object")
 	}
+	_, err := s.Encode([]byte(`[]`), schema.Options{})
+	wantError(t, err, "$: got array, want object")
 }
 
 // uploads are schemas in the style of common generators, each with a valid record, an invalid one and its error.

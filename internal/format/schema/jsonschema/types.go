@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	lib "github.com/santhosh-tekuri/jsonschema/v6"
+
+	"millrace/internal/format/schema"
 )
 
 // typeSet is a set of JSON types. Numbers are split in two, so that integer is a subset of number.
@@ -75,4 +77,36 @@ func possibleTypes(n *node) typeSet {
 		return anyType
 	}
 	return n.types
+}
+
+// AcceptsArray implements schema.AcceptsArray.
+func (s *parsed) AcceptsArray(schema.Options) bool { return mayBeArray(s.root, map[*node]bool{}) }
+
+// mayBeArray is false if the types or constants of a node rule arrays out. known has the results so far, which are true
+// within a cycle.
+func mayBeArray(n *node, known map[*node]bool) bool {
+	if may, ok := known[n]; ok || n == nil {
+		return may || n == nil
+	}
+	known[n] = true
+	may := func(part *node) bool { return mayBeArray(part, known) }
+	isArray := func(v any) bool {
+		_, ok := v.([]any)
+		return ok
+	}
+	result := true
+	switch n.form {
+	case never:
+		result = false
+	case plain:
+		result = n.types&arrayType != 0 && (!n.finite || slices.ContainsFunc(n.values, isArray))
+	case allOf:
+		result = !slices.ContainsFunc(n.parts, func(part *node) bool { return !may(part) })
+	case anyOf, oneOf:
+		result = slices.ContainsFunc(n.parts, may)
+	case conditional:
+		result = slices.ContainsFunc(n.parts[1:], may)
+	}
+	known[n] = result
+	return result
 }

@@ -58,7 +58,7 @@ func (d *decoder) scalar(f *fieldView, data []byte) *fieldError {
 	case protoreflect.StringKind:
 		return d.text(data)
 	case protoreflect.BytesKind:
-		out.Add(document.String, append(base64.StdEncoding.AppendEncode(append(out.Text, '"'), data), '"'))
+		out.Add(document.Base64, append(base64.StdEncoding.AppendEncode(append(out.Text, '"'), data), '"'))
 	case protoreflect.BoolKind:
 		out.AddBool(f.bitsOf(data) != 0)
 	case protoreflect.FloatKind:
@@ -107,7 +107,9 @@ func (d *decoder) enum(f *fieldView, data []byte) {
 		d.out.Add(document.Number, strconv.AppendInt(d.out.Text, int64(number), 10))
 	default:
 		d.cost += len(value.Name())
-		d.out.Add(document.String, append(append(append(d.out.Text, '"'), value.Name()...), '"'))
+		at := d.out.Position()
+		d.out.Add(document.Symbol, append(append(append(d.out.Text, '"'), value.Name()...), '"'))
+		d.out.Annotate(at, document.Note{Number: int32(number)})
 	}
 }
 

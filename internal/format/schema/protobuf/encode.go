@@ -34,6 +34,8 @@ type encoder struct {
 	members []inputMember
 	entries []inputEntry
 	text    []byte
+	// reordered is a field that is not written in the order of the numbers, or nil.
+	reordered *inputField
 }
 
 type inputMember struct {
@@ -76,7 +78,16 @@ func (s *parsed) AppendValue(b []byte, v document.Value, o schema.Options) (_ []
 	if failed := e.message(m, v); failed != nil {
 		return nil, failed.within(descriptor)
 	}
+	if e.reordered != nil && o.Remarks != nil {
+		o.Remarks.Reordered = e.reordered.placedBy()
+	}
 	return e.out, nil
+}
+
+// AcceptsArray implements schema.AcceptsArray.
+func (s *parsed) AcceptsArray(o schema.Options) bool {
+	m, err := s.messageNamed(o.Message)
+	return err == nil && (m.FullName() == valueName || m.FullName() == "google.protobuf.ListValue")
 }
 
 func (e *encoder) release() {
@@ -131,10 +142,11 @@ func (e *encoder) fields(m *inputMessage, v, skip document.Value) *fieldError {
 }
 
 func (e *encoder) sortedFields(m *inputMessage, members []inputMember) *fieldError {
-	var lastSet *inputField
+	var lastSet, lastWritten *inputField
 	required := 0
 	for i, member := range members {
 		var failed *fieldError
+		start := len(e.out)
 		switch f := member.field; {
 		case i > 0 && members[i-1].field.rank == f.rank:
 			failed = failure("the field is given twice")
@@ -148,6 +160,10 @@ func (e *encoder) sortedFields(m *inputMessage, members []inputMember) *fieldErr
 		lastSet = member.field
 		if failed != nil {
 			return failed.inField(string(lastSet.descriptor.Name()))
+		}
+		if len(e.out) > start {
+			e.noteOrder(lastWritten, lastSet)
+			lastWritten = lastSet
 		}
 		if lastSet.required {
 			required++
@@ -163,6 +179,17 @@ func (e *encoder) sortedFields(m *inputMessage, members []inputMember) *fieldErr
 		}
 	}
 	return nil
+}
+
+// noteOrder notes the oneof or extension because of which a field follows one with a higher number. before may be nil.
+func (e *encoder) noteOrder(before, f *inputField) {
+	switch {
+	case before == nil || before.number < f.number:
+	case before.descriptor.IsExtension():
+		e.reordered = before
+	default:
+		e.reordered = f
+	}
 }
 
 func (m inputMember) isAbsent() bool {

@@ -105,6 +105,14 @@ func (f *inputField) sharesOneof(other *inputField) bool {
 	return f.rank >= firstOneofRank && f.rank>>32 == other.rank>>32
 }
 
+// placedBy names what decides the rank of an extension or of a member of a oneof.
+func (f *inputField) placedBy() string {
+	if f.descriptor.IsExtension() {
+		return "the extension " + string(f.descriptor.FullName())
+	}
+	return "the oneof " + string(f.descriptor.ContainingOneof().FullName())
+}
+
 // inputBelow returns the plan of a field's message.
 func (s *parsed) inputBelow(f *inputField) *inputMessage {
 	m := f.message.Load()

@@ -107,7 +107,7 @@ func (q *request) prefill(f *form, r *kgo.Record, p serde.Part) {
 	}
 	c := browse.Plain(data, browse.Auto, math.MaxInt)
 	decoded, err := q.schemas.Decoder(q.user).DecodeLeased(q.ctx, r, p, schema.Options{}, &q.lease)
-	if err == nil && decoded.Reproduces() {
+	if err == nil && decoded.Reproduces(schema.Options{}) && decoded.Violation() == "" {
 		c = browse.Content{Text: string(decoded.JSON), SchemaID: decoded.Schema.ID}
 	}
 	indented := c.Indented()

@@ -120,6 +120,9 @@ func (q *request) readUpload(f *form, t *admin.Topic) (upload, error) {
 	}
 	defer file.Close()
 	data, err := io.ReadAll(file)
+	if kind, binary := serde.BinaryKindOf(data); binary && !whole {
+		return upload{}, refuseLinesOf(kind)
+	}
 	encode := encoder(func(data []byte) ([]byte, error) { return data, nil })
 	if err == nil && f.value("value-format") != "bytes" {
 		encode = q.encoderOf(f, t.Name, "value")
@@ -134,7 +137,15 @@ func (q *request) readUpload(f *form, t *admin.Topic) (upload, error) {
 		model.Value, err = encode(data)
 		return upload{records: []*kgo.Record{&model}}, err
 	}
+	if serde.IsIndentedJSON(bytes.TrimPrefix(data[:min(len(data), serde.HeadBytes)], []byte("\ufeff"))) {
+		return upload{}, refuseLinesOf(serde.IndentedJSON)
+	}
 	return q.splitUpload(data, model, separator, encode)
+}
+
+func refuseLinesOf(kind serde.FileKind) error {
+	return fmt.Errorf("the file is %s, so its lines are no records: %s, or choose one record with the whole file",
+		kind.Name, kind.Remedy)
 }
 
 // splitUpload returns a record for each line that is not empty, with the topic and partition of a model.
@@ -181,13 +192,10 @@ func (q *request) splitUpload(data []byte, model kgo.Record, separator []byte, e
 	return u, nil
 }
 
-// minBatchOverhead is the size of a batch whose one record has neither a key nor a value.
-const minBatchOverhead = 68
-
 // checkRecordSize fails for a record that cannot fit into a batch, since the console does not compress.
 func checkRecordSize(r *kgo.Record, maxMessageBytes int) error {
-	size := minBatchOverhead + len(r.Key) + len(r.Value)
-	if size <= maxMessageBytes {
+	size, fits := admin.FitsBatch(r, maxMessageBytes)
+	if fits {
 		return nil
 	}
 	return fmt.Errorf("the record takes %s, and the topic’s `max.message.bytes` is %s, so nothing was produced",

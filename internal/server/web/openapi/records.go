@@ -59,8 +59,11 @@ func records() api {
 			"Record": object(node{"partition": integer(), "offset": long(), "timestamp": about(long(), "Milliseconds since 1970."), "key": data, "value": data,
 				"key_context": text(), "context": text(), "key_message": text(), "message": text(), "key_bytes": text(),
 				"key_format": text(), "format": text(), "key_error": text(), "error": about(text(), "Why the value is not in the requested format."),
-				"bytes":      about(text(), "The value in base64, if its JSON does not restore it."),
-				"key_schema": integer(), "schema": integer(), "headers": about(mapOf(anyJSON()), "A repeated name has an array.")}, "value"),
+				"bytes":         about(text(), "The value in base64, if its JSON does not restore it."),
+				"key_violation": text(), "violation": about(text(), "How the value breaks its JSON Schema."),
+				"key_named_branches": boolean(),
+				"named_branches":     about(boolean(), "The value names the branch of an Avro union wherever that is needed."),
+				"key_schema":         integer(), "schema": integer(), "headers": about(mapOf(anyJSON()), "A repeated name has an array.")}, "value"),
 		},
 	}
 }

@@ -28,17 +28,17 @@ func (c *call) requestedSchema(p serde.Part, parameter string) (*serde.Schema, e
 		if err != nil {
 			return nil, schemaError("the latest schema of "+p.Subject(c.topic), err)
 		}
-		return c.findSchema(p, schemas.Ref{ID: latest.ID}, latest.Context())
+		return c.FindSchema(p, schemas.Ref{ID: latest.ID}, latest.Context())
 	}
 	id, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
 		return nil, invalid("%s must be latest or a schema id, not %.100q", parameter, text)
 	}
-	return c.findSchema(p, schemas.Ref{ID: int32(id)}, "")
+	return c.FindSchema(p, schemas.Ref{ID: int32(id)}, "")
 }
 
-// findSchema returns the schema that the topic's readers will use. An id must be of the wanted context, unless that is "".
-func (c *call) findSchema(p serde.Part, ref schemas.Ref, wanted string) (*serde.Schema, error) {
+// FindSchema implements serde.PageSchemas.
+func (c *call) FindSchema(p serde.Part, ref schemas.Ref, wanted string) (*serde.Schema, error) {
 	s, err := c.decoder.Find(c.Context(), c.topic, p, ref)
 	if err != nil {
 		c.decoder.Reset() // it may be registered before the next line of a stream
@@ -60,42 +60,13 @@ func schemaError(what string, err error) error {
 	return refuse(f.Status, "%s: %s", what, f.Message)
 }
 
-// setPart sets the key or value of a record that has its headers. The original bytes are used unless their JSON has been edited.
-func (w *writer) setPart(r *kgo.Record, p *linePart) error {
-	if p.format != "" {
-		return setFormatted(r, p)
-	}
-	if p.original != nil {
-		p.Set(r, p.original)
-		if unchanged, err := w.showsOriginal(r, p); unchanged || err != nil {
-			return err
-		}
-	}
-	var data []byte
-	var err error
-	switch s := w.requested[p.Part]; {
-	case serde.IsNull(p.json):
-	case p.id != nil:
-		if s, err = w.findSchema(p.Part, schemas.Ref{ID: *p.id}, p.context); err != nil {
-			return err
-		}
-		fallthrough
-	case s != nil:
-		p.DropSchemaHeader(r)
-		data, err = w.encode(s, p)
-	case p.message != "":
-		err = malformed("the %s has a message, but no schema", p.Part)
-	default:
-		data, err = parseData(p.json)
-	}
-	p.Set(r, data)
-	return err
-}
+// RequestedSchema implements serde.PageSchemas.
+func (w *writer) RequestedSchema(p serde.Part) *serde.Schema { return w.requested[p] }
 
 // checkUnverified refuses bytes whose meaning at the source is unknown, if the topic's readers would decode them.
 // Others pass, since binary data can begin like an id.
-func (w *writer) checkUnverified(r *kgo.Record, p *linePart) error {
-	if !p.unverified {
+func (w *writer) checkUnverified(r *kgo.Record, p *serde.PagePart) error {
+	if !p.Unverified {
 		return nil
 	}
 	r.Topic = w.topic
@@ -110,63 +81,29 @@ func (w *writer) checkUnverified(r *kgo.Record, p *linePart) error {
 		"get the page again, or omit unverified_schema to write the bytes as they are", p.Part, d.Frame.Ref)
 }
 
-// showsOriginal reports whether a line's JSON is what the topic's readers get from the bytes that the record has.
-func (w *writer) showsOriginal(r *kgo.Record, p *linePart) (bool, error) {
-	if p.id == nil {
-		return w.requested[p.Part] == nil && p.text() != nil && serde.SameJSON(p.text(), p.original), nil
-	}
-	frame, ok := p.Frame(r)
-	if !ok {
-		return false, nil
-	}
-	s, err := w.findSchema(p.Part, frame.Ref, p.context)
-	if err != nil {
-		return false, err
-	}
-	d, err := s.DecodeFrame(frame, schema.Options{})
-	sameSchema := s.ID == *p.id || (frame.Ref.ByGUID && s.Context != p.context)
-	return err == nil && sameSchema && d.Message == p.message && d.Shows(p.text(), schema.Options{}), nil
-}
-
-// setFormatted restores a part that a page has decoded with a format. An edit is refused, since it would be lost.
-func setFormatted(r *kgo.Record, p *linePart) error {
-	if isVerbatim(p.format) {
-		return setVerbatim(r, p)
-	}
-	if _, err := parseFormat(string(p.format)); err != nil {
-		return malformed("the format of the %s: %v", p.Part, err)
-	}
-	p.Set(r, p.original)
-	d, err := p.format.Decode(r, p.Part)
-	if err != nil || !d.Shows(p.text(), schema.Options{}) {
-		return malformed(`a %s with a format must be what its bytes decode to; to change it, remove both fields and write {"base64":"…"}`, p.Part)
-	}
-	return nil
-}
-
-// encode converts JSON to the wire format with an id prefix.
-func (w *writer) encode(s *serde.Schema, p *linePart) ([]byte, error) {
-	o := schema.Options{Message: p.message, Unambiguous: p.original != nil}
+// EncodePart implements serde.PageSchemas.
+func (w *writer) EncodePart(s *serde.Schema, p *serde.PagePart) ([]byte, error) {
+	o := schema.Options{Message: p.Message}
 	if p.Part == serde.Value {
-		o.Message = cmp.Or(p.message, w.message)
+		o.Message = cmp.Or(p.Message, w.message)
 	}
 	if o.Message != "" && s.Type() != schema.Protobuf {
 		return nil, malformed("only Protobuf has messages, but schema %d is %s", s.ID, s.Type())
 	}
-	data, err := rest.EncodeFramed(s.ID, s.Schema, p.json, o)
+	data, err := p.AppendPayload(rest.NewFrame(s.ID, p.JSON), s.Schema, o)
 	if err != nil {
 		return nil, mismatch(s, p.Part, err)
 	}
 	// The hold covers the JSON, but not the defaults.
-	return data, w.hold.Adopt(len(data) - len(p.text()))
+	return data, w.hold.Adopt(len(data) - len(p.Text()))
 }
 
-// encodeText is encode for a key or value that is no part of a line.
+// encodeText is EncodePart for a key or value that is no part of a line.
 func (w *writer) encodeText(s *serde.Schema, p serde.Part, text []byte) (data []byte, _ error) {
 	parsed := false
 	err := rest.ParseJSON(w.hold, text, func(v document.Value) (err error) {
 		parsed = true
-		data, err = w.encode(s, &linePart{Part: p, json: v})
+		data, err = w.EncodePart(s, &serde.PagePart{Part: p, JSON: v})
 		return err
 	})
 	if parsed || errors.Is(err, memory.ErrBusy) {

@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"iter"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,74 +16,18 @@ import (
 	"millrace/internal/format/serde"
 	"millrace/internal/server/web/memory"
 	"millrace/internal/server/web/rest"
-	"millrace/node/schemas"
 )
 
 // lineFields are those of NDJSON input. It has the fields that a page has, so a page can be posted to another topic.
-// Those from "bytes" on describe a page's line: "guessed" and "error" are ignored, and "offset" does not choose the
-// record's.
-var lineFields = []string{
-	"value", "key", "headers", "partition", "timestamp", "schema", "key_schema", "context", "key_context",
-	"message", "key_message", "bytes", "key_bytes", "offset", "format", "key_format", "guessed", "key_guessed",
-	"error", "key_error", "unverified_schema", "key_unverified_schema",
-}
+// "offset" does not choose the record's.
+var lineFields = append([]string{"value", "key", "headers", "partition", "timestamp", "offset"}, serde.PageFields...)
 
 // line is a record of NDJSON input, besides its partition and timestamp.
 type line struct {
-	key, value linePart
+	key, value serde.PagePart
 	headers    document.Value
 	// ofPage is set if it has an offset.
 	ofPage bool
-}
-
-// linePart has the fields of a line for its key or its value.
-type linePart struct {
-	serde.Part
-	// json is zero if the line lacks the field.
-	json document.Value
-	id   *int32
-	// context is that of the id, or "" for whichever the topic's readers use.
-	context string
-	message string
-	// original has the bytes of which json is a lossy view, or nil.
-	original []byte
-	// format has decoded the bytes of a page's line.
-	format serde.Format
-	// unverified means that the bytes name a schema which the page's reader could not look up.
-	unverified bool
-}
-
-// text returns the JSON, or nil.
-func (p *linePart) text() []byte {
-	if p.json == (document.Value{}) {
-		return nil
-	}
-	return p.json.Raw()
-}
-
-func (p *linePart) read(field string, f *serde.Fields) {
-	switch field {
-	case "key", "value":
-		p.json = f.Value
-	case "schema":
-		if id, ok := f.Int(32); ok {
-			p.id = new(int32(id))
-		}
-	case "context":
-		p.context = f.String()
-	case "message":
-		p.message = f.String()
-	case "bytes":
-		p.original = f.Base64()
-	case "format":
-		p.format = serde.Format(f.String())
-	case "unverified_schema":
-		_, p.unverified = f.Int(32)
-	case "guessed":
-		f.Bool()
-	case "error":
-		f.Is(document.String)
-	}
 }
 
 const lineForm = `a line is {"key":…,"value":…,"headers":{…},"partition":…}`
@@ -109,23 +51,19 @@ func (l *line) read(object document.Value, r *kgo.Record) error {
 		case "offset":
 			r.Offset, l.ofPage = f.Int(64)
 		default:
-			if field, ok := strings.CutPrefix(name, "key_"); ok || name == "key" {
-				l.key.read(field, &f)
-			} else {
-				l.value.read(name, &f)
-			}
+			serde.ReadPageField(name, &f, &l.key, &l.value)
 		}
 	}
 	switch {
 	case f.Err != nil:
 		return malformed("%v; %s", f.Err, lineForm)
-	case l.value.text() == nil:
+	case l.value.Text() == nil:
 		return malformed("the field value is missing, which is null for a tombstone; %s", lineForm)
 	case negative:
 		return malformed("the partition and the timestamp cannot be negative")
-	case l.ofPage: // it omits the default context
-		l.key.context = cmp.Or(l.key.context, schemas.DefaultContext)
-		l.value.context = cmp.Or(l.value.context, schemas.DefaultContext)
+	case l.ofPage:
+		l.key.NoteOffset()
+		l.value.NoteOffset()
 	}
 	return nil
 }
@@ -138,12 +76,16 @@ func malformed(format string, args ...any) error {
 // offset.
 func (w *writer) parseLine(text []byte) (_ *kgo.Record, ofPage bool, _ error) {
 	r, parsed := &kgo.Record{Partition: anyPartition}, false
-	l := line{key: linePart{Part: serde.Key}, value: linePart{Part: serde.Value}}
+	l := &w.line
+	l.key.Part, l.value.Part = serde.Key, serde.Value
+	defer func() { *l = line{} }()
 	err := rest.ParseJSON(w.hold, text, func(object document.Value) error {
 		parsed = true
-		return w.fill(r, &l, object)
+		return w.fill(r, l, object)
 	})
+	_, faulty := errors.AsType[serde.LineError](err)
 	switch {
+	case faulty:
 	case parsed || errors.Is(err, memory.ErrBusy):
 		return r, l.ofPage, err
 	case errors.Is(err, schema.ErrNotUTF8):
@@ -161,41 +103,13 @@ func (w *writer) fill(r *kgo.Record, l *line, object document.Value) (err error)
 	if r.Headers, err = w.parseHeaders(l.headers); err != nil {
 		return err
 	}
-	if err := w.setPart(r, &l.key); err != nil {
+	if err := l.key.SetIn(r, w); err != nil {
 		return err
 	}
-	if err := w.setPart(r, &l.value); err != nil {
+	if err := l.value.SetIn(r, w); err != nil {
 		return err
 	}
 	return cmp.Or(w.checkUnverified(r, &l.key), w.checkUnverified(r, &l.value))
-}
-
-// parseData converts JSON to bytes: a string to its text, {"base64":…} to what it encodes, and other JSON to its
-// compact form.
-func parseData(data document.Value) ([]byte, error) {
-	switch {
-	case serde.IsNull(data):
-		return nil, nil
-	case data.Kind() == document.String:
-		text, err := rest.EncodeString(data)
-		if err != nil {
-			return nil, malformed(`a string has half a surrogate pair; write binary data as {"base64":"…"}`)
-		}
-		return text, nil
-	case isBase64Form(data):
-		decoded, err := rest.EncodeBinary(data.First().Next())
-		if err != nil {
-			return nil, malformed("%v", err)
-		}
-		return decoded, nil
-	}
-	return rest.EncodeJSON(data)
-}
-
-// isBase64Form reports whether a value is an object whose only field is named base64.
-func isBase64Form(data document.Value) bool {
-	return data.Kind() == document.Object && data.First() != data.Next() &&
-		string(data.First().Raw()) == `"base64"` && data.First().Next().Next() == data.Next()
 }
 
 // base64Field returns the value of an object's only field if that is named base64, or nil.
@@ -213,7 +127,7 @@ func (w *writer) parseHeaders(data document.Value) ([]kgo.RecordHeader, error) {
 	if !serde.IsNull(data) && data.Kind() != document.Object {
 		return nil, malformed(`headers must be an object, such as {"trace":"a1"}`)
 	}
-	for range eachHeader(data) {
+	for range serde.EachHeader(data) {
 		count++
 	}
 	if count == 0 {
@@ -222,42 +136,6 @@ func (w *writer) parseHeaders(data document.Value) ([]kgo.RecordHeader, error) {
 	if err := w.hold.GrowValues(count); err != nil {
 		return nil, fmt.Errorf("headers: %w", err)
 	}
-	headers := make([]kgo.RecordHeader, 0, count)
-	var h kgo.RecordHeader
-	var named document.Value
-	for name, value := range eachHeader(data) {
-		if name != named { // the values of an array share one copy of their name
-			text, err := schema.Unquote(name.Raw(), nil)
-			if err != nil {
-				return nil, malformed("header %s: %v", schema.Excerpt(name), err)
-			}
-			h.Key, named = string(text), name
-		}
-		var err error
-		if h.Value, err = parseData(value); err != nil {
-			return nil, malformed("header %.100q: %v", h.Key, err)
-		}
-		headers = append(headers, h)
-	}
-	return append(headers, w.headers...), nil
-}
-
-// eachHeader yields the name and the value of each header of an object, which may be null.
-func eachHeader(data document.Value) iter.Seq2[document.Value, document.Value] {
-	return func(yield func(name, value document.Value) bool) {
-		if serde.IsNull(data) {
-			return
-		}
-		for name := data.First(); name != data.Next(); name = name.Next().Next() {
-			value, end := name.Next(), name.Next().Next()
-			if value.Kind() == document.Array {
-				value = value.First()
-			}
-			for ; value != end; value = value.Next() {
-				if !yield(name, value) {
-					return
-				}
-			}
-		}
-	}
+	headers, err := serde.AppendHeaders(make([]kgo.RecordHeader, 0, count), data)
+	return append(headers, w.headers...), err
 }

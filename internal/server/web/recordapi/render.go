@@ -48,7 +48,7 @@ func (c *call) newRenderer() (*renderer, error) {
 		if !c.query.Has(name) {
 			continue
 		}
-		r.formats[part], err = parseFormat(c.query.Get(name))
+		r.formats[part], err = serde.ParsePageFormat(c.query.Get(name))
 		if err != nil {
 			return nil, invalid("%s: %v", name, err)
 		}
@@ -85,7 +85,7 @@ func (r *renderer) appendPart(b []byte, record *kgo.Record, p serde.Part, prefix
 			return appendString(field("error"), err.Error())
 		}
 		b = appendString(field("format"), string(format))
-		exact = isVerbatim(format)
+		exact = format.IsVerbatim()
 	} else if d, ok := r.decode(record, p); ok {
 		b = append(b, d.JSON...)
 		b = strconv.AppendInt(field("schema"), int64(d.Schema.ID), 10)
@@ -98,7 +98,17 @@ func (r *renderer) appendPart(b []byte, record *kgo.Record, p serde.Part, prefix
 		if d.Schema.Guessed {
 			b = append(field("guessed"), "true"...)
 		}
-		exact = !d.Schema.Guessed && !rest.IsNull(d.JSON) && d.Reproduces()
+		violation := d.Violation()
+		if violation != "" {
+			b = appendString(field("violation"), violation)
+		}
+		// Without this mark the line counts as one of an earlier release, which has taken a union's first branch.
+		named := schema.HasOverlappingUnion(d.Schema.Schema)
+		if named {
+			b = append(field("named_branches"), "true"...)
+		}
+		decodes := !d.Schema.Guessed && !rest.IsNull(d.JSON) && violation == ""
+		exact = decodes && d.Reproduces(schema.Options{FirstBranch: !named})
 	} else {
 		b = appendPlain(b, data)
 		exact = len(b)-start >= len(data) // only JSON that has lost white space is shorter
@@ -145,7 +155,7 @@ func (r *renderer) unverifiedID(record *kgo.Record, p serde.Part) (id int32, ok 
 	return read.Frame.Ref.ID, !answered && !read.Frame.Ref.ByGUID
 }
 
-// appendValue shows JSON as JSON, unless parseData would take it for something else: a string, null, or the form for binary data.
+// appendValue shows JSON as JSON, unless serde.ParseData would take it for something else: a string, null, or the form for binary data.
 func appendValue(b, data []byte) []byte {
 	valid, compact := document.Check(data)
 	if !valid || !utf8.Valid(data) {

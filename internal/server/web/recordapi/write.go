@@ -44,7 +44,9 @@ type writer struct {
 	key       []byte
 	headers   []kgo.RecordHeader
 	// hold is charged for the record that is being read.
-	hold  *memory.Hold
+	hold *memory.Hold
+	// line is the one that is being read. It would otherwise be allocated for each record.
+	line  line
 	guard copyGuard
 }
 

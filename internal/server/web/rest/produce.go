@@ -1,9 +1,7 @@
 package rest
 
 import (
-	"bytes"
 	"context"
-	"encoding/base64"
 	"encoding/json/jsontext"
 	"errors"
 	"fmt"
@@ -17,26 +15,25 @@ import (
 
 	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
+	"millrace/internal/format/serde"
 	"millrace/internal/server/web/endpoint"
 )
 
-// Encoder converts the JSON form of a key or value, which is not null, to its bytes.
-type Encoder func(data document.Value) ([]byte, error)
+// Encoder converts the JSON form of a key or value, which is not null, to its bytes. It sets the remarks, which the
+// caller judges with those of the whole request.
+type Encoder func(data document.Value, remarks *schema.Remarks) ([]byte, error)
 
 // EncodeBinary decodes a base64 string.
-func EncodeBinary(data document.Value) ([]byte, error) {
-	if data.Kind() != document.String {
-		return nil, Errorf(400, "binary data must be a base64 string")
-	}
-	out, err := base64.RawStdEncoding.AppendDecode([]byte{}, bytes.TrimRight(data.Unquoted(), "="))
+func EncodeBinary(data document.Value, _ *schema.Remarks) ([]byte, error) {
+	out, err := serde.ParseBase64(data)
 	if err != nil {
-		return nil, Errorf(400, "binary data must be a base64 string: %v", err)
+		return nil, Errorf(400, "%v", err)
 	}
 	return out, nil
 }
 
 // EncodeString returns the text of a string.
-func EncodeString(data document.Value) ([]byte, error) {
+func EncodeString(data document.Value, _ *schema.Remarks) ([]byte, error) {
 	if data.Kind() != document.String {
 		return nil, Errorf(400, "data of type STRING must be a string")
 	}
@@ -48,25 +45,30 @@ func EncodeString(data document.Value) ([]byte, error) {
 }
 
 // EncodeJSON removes white space, so that equal keys get the same partition.
-func EncodeJSON(data document.Value) ([]byte, error) {
+func EncodeJSON(data document.Value, _ *schema.Remarks) ([]byte, error) {
 	return document.AppendCompact(make([]byte, 0, len(data.Raw())), data.Raw()), nil
 }
 
-// EncodeFramed converts JSON to Confluent's wire format.
-func EncodeFramed(id int32, s schema.Schema, data document.Value, o schema.Options) ([]byte, error) {
+// NewFrame returns the beginning of Confluent's wire format, with room for the payload of some JSON.
+func NewFrame(id int32, data document.Value) []byte {
 	const slack = 16 // for the id, and the JSON of a tiny value
-	return s.AppendValue(schema.AppendHeader(make([]byte, 0, slack+len(data.Raw())), id), data, o)
+	return schema.AppendHeader(make([]byte, 0, slack+len(data.Raw())), id)
 }
 
 // SchemaEncoder encodes in Confluent's wire format. Avro may be in its own JSON encoding, or else in plain JSON.
 func SchemaEncoder(id int32, s schema.Schema) Encoder {
-	return func(data document.Value) ([]byte, error) {
-		out, err := EncodeFramed(id, s, data, schema.Options{AvroJSON: true})
+	return func(data document.Value, remarks *schema.Remarks) ([]byte, error) {
+		out, err := s.AppendValue(NewFrame(id, data), data, schema.Options{AvroJSON: true, Remarks: remarks})
 		if err != nil {
-			return nil, &Error{Code: 42205, Message: "Object does not fit to stored schema", Detail: err.Error()}
+			return nil, SchemaMismatch(err)
 		}
 		return out, nil
 	}
+}
+
+// SchemaMismatch is the error for a key or value that its schema refuses.
+func SchemaMismatch(cause error) error {
+	return &Error{Code: 42205, Message: "Object does not fit to stored schema", Detail: cause.Error()}
 }
 
 // SchemaType returns the schema type of a format's name in any case, or "".

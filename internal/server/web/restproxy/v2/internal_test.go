@@ -72,7 +72,7 @@ func checkProduceBody(t *testing.T, body document.Value) {
 		if invalid != nil || text != base64.StdEncoding.EncodeToString(want) {
 			continue
 		}
-		if got, err := rest.EncodeBinary(r.Value); err != nil || !bytes.Equal(got, want) {
+		if got, err := rest.EncodeBinary(r.Value, nil); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("%s: got %q, %v, want %q", r.Value.Raw(), got, err, want)
 		}
 	}

@@ -179,12 +179,12 @@ func (a *api) encoder(c call, part, text string, id *number, missing int) (rest.
 
 // encode fills in the keys and values of the records.
 func (l recordList) encode(records []*kgo.Record, keys, values rest.Encoder, held *memory.Account) (err error) {
-	size := 0
+	size, request := 0, new(requestEncoder)
 	for i, r := range records {
-		if r.Key, err = encode(keys, l[i].Key, "key", i); err != nil {
+		if r.Key, err = request.encode(keys, l[i].Key, "key", i); err != nil {
 			return err
 		}
-		if r.Value, err = encode(values, l[i].Value, "value", i); err != nil {
+		if r.Value, err = request.encode(values, l[i].Value, "value", i); err != nil {
 			return err
 		}
 		size += len(r.Key) + len(r.Value)
@@ -196,7 +196,7 @@ func (l recordList) encode(records []*kgo.Record, keys, values rest.Encoder, hel
 			return err
 		}
 	}
-	return nil
+	return request.all.Judge(&request.all)
 }
 
 func sizeOf(data document.Value) int {
@@ -206,16 +206,24 @@ func sizeOf(data document.Value) int {
 	return len(data.Raw())
 }
 
-func encode(e rest.Encoder, data document.Value, part string, index int) ([]byte, error) {
+// requestEncoder has the remarks on all keys and values of a request, and those on the last one.
+type requestEncoder struct{ all, last schema.Remarks }
+
+func (q *requestEncoder) encode(e rest.Encoder, data document.Value, part string, index int) ([]byte, error) {
 	if serde.IsNull(data) {
 		return nil, nil
 	}
-	out, err := e(data)
-	if err != nil {
+	locate := func(err error) error {
 		f := rest.Explain(err)
 		f.Detail = fmt.Sprintf("%s of record %d: %s", part, index, cmp.Or(f.Detail, f.Message))
-		return nil, f
+		return f
 	}
+	q.last = schema.Remarks{}
+	out, err := e(data, &q.last)
+	if err != nil {
+		return nil, locate(err)
+	}
+	q.all.Add(&q.last, func(cause error) error { return locate(rest.SchemaMismatch(cause)) })
 	return out, nil
 }
 

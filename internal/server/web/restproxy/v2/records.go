@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
 	"millrace/internal/server/web/rest"
@@ -144,6 +145,9 @@ func (w *recordWriter) appendData(out []byte, r *kgo.Record, part serde.Part) ([
 	out = append(out, decoded.JSON...)
 	if decoded.Schema.Guessed {
 		out = appendBase64(append(out, `,"`+part+`_guessed":true,"`+part+`_bytes":`...), data)
+	}
+	if violation := decoded.Violation(); violation != "" {
+		out, _ = document.AppendQuoted(append(out, `,"`+part+`_violation":`...), violation, document.HTMLSafe)
 	}
 	return out, err
 }

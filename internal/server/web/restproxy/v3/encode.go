@@ -79,9 +79,13 @@ type partEncoder struct {
 	resolved time.Time
 	encode   rest.Encoder
 	report   responseData
+	// remarks are those on the last key or value.
+	remarks schema.Remarks
 }
 
-func (e *partEncoder) apply(ctx context.Context, d *requestData, hold *memory.Hold) ([]byte, *responseData, error) {
+// apply encodes a key or value of an item, to whose remarks it adds.
+func (e *partEncoder) apply(ctx context.Context, d *requestData, it *item) ([]byte, *responseData, error) {
+	hold := it.hold
 	if d == nil || (d.dataFormat == (dataFormat{}) && rest.IsNull(d.Data)) {
 		return nil, nil, nil
 	}
@@ -100,8 +104,9 @@ func (e *partEncoder) apply(ctx context.Context, d *requestData, hold *memory.Ho
 		return nil, &report, nil
 	}
 	var out []byte
+	e.remarks = schema.Remarks{}
 	err := rest.ParseJSON(hold, d.Data, func(data document.Value) (err error) {
-		out, err = e.encode(data)
+		out, err = e.encode(data, &e.remarks)
 		return err
 	})
 	if errors.Is(err, memory.ErrBusy) {
@@ -111,6 +116,7 @@ func (e *partEncoder) apply(ctx context.Context, d *requestData, hold *memory.Ho
 		f := rest.Explain(err)
 		return nil, nil, rest.Errorf(400, "%s: %s", e.part, cmp.Or(f.Detail, f.Message))
 	}
+	it.remarks.Add(&e.remarks, func(cause error) error { return rest.Errorf(400, "%s: %v", e.part, cause) })
 	report.Size = len(out)
 	return out, &report, hold.Adopt(len(out) - len(d.Data)) // for the defaults
 }

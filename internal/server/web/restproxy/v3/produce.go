@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/format/registry"
+	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
 	"millrace/internal/server/web/endpoint"
 	"millrace/internal/server/web/memory"
@@ -27,6 +28,9 @@ const (
 	batchRecords = 1000
 	batchBytes   = 1 << 20
 )
+
+// notationPatience is how long a record waits for a later one that shows the notation of the stream.
+const notationPatience = time.Second
 
 type producer struct {
 	server   endpoint.Server
@@ -50,6 +54,7 @@ type item struct {
 	key, value *responseData
 	err        error
 	hold       *memory.Hold
+	remarks    schema.Remarks
 	// last means that the rest of the body cannot be read after err.
 	last bool
 	// drained is closed once the item is answered; the reader waits for it after batchBytes.
@@ -92,15 +97,13 @@ func (p producer) produce(c *call) (any, error) {
 	c.w.Header().Set("X-Accel-Buffering", "no")
 	out := bufio.NewWriter(c.w)
 	var tally streamTally
+	var shown schema.Remarks
 	for first := range items {
 		if tally.objects == 0 && first.refusedForMemory() {
 			c.w.Header().Set("Connection", "close")
 			return nil, first.err
 		}
-		batch := []item{first}
-		for n := len(items); n > 0; n-- {
-			batch = append(batch, <-items)
-		}
+		batch := takeBatch(first, items, &shown)
 		failure := c.write(batch, json.NewEncoder(out), &tally)
 		if out.Flush() != nil || control.Flush() != nil || failure != nil {
 			tally.cutOff = true
@@ -116,6 +119,40 @@ func (p producer) produce(c *call) (any, error) {
 	}
 	c.status = 0
 	return nil, nil
+}
+
+// takeBatch returns an item and those that have arrived with it, judged by what the stream has shown of its notation.
+// While a decimal depends on that, it waits briefly for further items, as far as the reader may read ahead.
+func takeBatch(first item, items <-chan item, shown *schema.Remarks) (batch []item) {
+	var sum schema.Remarks
+	add := func(it item) {
+		batch = append(batch, it)
+		sum.Add(&it.remarks, func(err error) error { return err })
+		shown.Add(&it.remarks, func(err error) error { return err })
+	}
+	add(first)
+	for n := len(items); n > 0; n-- {
+		add(<-items)
+	}
+	var impatient <-chan time.Time
+	for more := true; more && shown.Awaits(&sum) && batch[len(batch)-1].drained == nil; {
+		if impatient == nil {
+			impatient = time.After(notationPatience)
+		}
+		var it item
+		select {
+		case it, more = <-items:
+		case <-impatient:
+			more = false
+		}
+		if more {
+			add(it)
+		}
+	}
+	for i := range batch {
+		batch[i].err = cmp.Or(batch[i].err, shown.Judge(&batch[i].remarks))
+	}
+	return batch
 }
 
 // streamTally counts the objects of a body that were answered.
@@ -149,8 +186,8 @@ func (p producer) read(ctx context.Context, c *call, topic *rest.Topic, items ch
 		if it.err == nil {
 			var errs [3]error
 			errs[0] = c.checkPartition(topic, it.record.Partition)
-			it.record.Key, it.key, errs[1] = keys.apply(ctx, q.Key, it.hold)
-			it.record.Value, it.value, errs[2] = values.apply(ctx, q.Value, it.hold)
+			it.record.Key, it.key, errs[1] = keys.apply(ctx, q.Key, &it)
+			it.record.Value, it.value, errs[2] = values.apply(ctx, q.Value, &it)
 			it.key.dropSchemaHeader(it.record, serde.Key)
 			it.value.dropSchemaHeader(it.record, serde.Value)
 			it.err, size = cmp.Or(errs[:]...), size+len(it.record.Key)+len(it.record.Value)
