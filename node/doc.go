@@ -25,6 +25,8 @@
 //   - groups serves the APIs of groups and committed offsets: classic groups, consumer groups (KIP-848), the membership and
 //     offsets of share groups (KIP-932), and streams groups (KIP-1071).
 //   - holdgrant records in which topics a share group's hold and record copies are permitted (decision 101).
+//   - holds keeps the retention holds of queues from filling a disk, and tells clients which holds take the space that they lack
+//     (decision 152).
 //   - holes compares the offset ranges that the replicas of a partition lack, to find those that no repair can fill (decision
 //     92).
 //   - imports is what mirrors and restores share: partitions that take batches as they are, instead of from producers.

@@ -9,6 +9,7 @@ import (
 	"millrace/node/internal/core"
 	"millrace/node/internal/deadletters"
 	"millrace/node/internal/groups"
+	"millrace/node/internal/holds"
 	"millrace/node/internal/imports"
 	"millrace/node/internal/mirror"
 	"millrace/node/internal/namespaces"
@@ -68,6 +69,7 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	f.admin = clusteradmin.New(b, f.groups, f.reassignment)
 	f.admin.CheckMirrored = mirror.CheckConfigChange
 	f.admin.CheckNewTopic = mirrors.CheckNewTopic
+	held := holds.New(b)
 	return []core.Feature{
 		f.records.Feature,
 		{Name: "quotas", Start: b.StartQuotas},
@@ -92,7 +94,8 @@ func (f *features) create(b *core.Broker) []core.Feature {
 		zonetraffic.New(b, routeLimit).Feature,
 		routeLimit.Feature,
 		recoveryadmin.New(b, stores).Feature,
-		namespaces.New(b, f.reassignment.Loads).Feature,
+		namespaces.New(b, f.reassignment.Loads, held).Feature,
+		held.Feature,
 	}
 }
 

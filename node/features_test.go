@@ -112,6 +112,7 @@ func TestAdminCalls(t *testing.T) {
 		"remote.release CLUSTER:ALTER",
 		"remote.status CLUSTER:DESCRIBE",
 		"remote.test CLUSTER:ALTER",
+		"retention.holders TOPIC:DESCRIBE",
 		"retention.paused TOPIC:DESCRIBE_CONFIGS",
 		"retention.resume TOPIC:ALTER_CONFIGS",
 		"table.accept-gaps TOPIC:ALTER_CONFIGS",

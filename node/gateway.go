@@ -170,9 +170,26 @@ func (g Gateway) UndeleteWindowMs(topic string) int64 {
 	return b.Layers(image).UndeleteWindowMs(t.Configs)
 }
 
-// BudgetRefusal returns why the budget of a topic's namespace refuses producers. It is empty if it does not.
-func (g Gateway) BudgetRefusal(topic string) adminapi.BudgetRefusal {
-	return core.BudgetRefusal(partsOf(g.b).core.Store.Catalog(), topic)
+// SpaceRefusal returns why a budget or a low disk refuses the producers of a topic, in words for a principal. It is
+// empty if neither does.
+func (g Gateway) SpaceRefusal(who *access.Who, topic string) adminapi.BudgetRefusal {
+	b := partsOf(g.b).core
+	refusal := b.SpaceRefusal(b.Store.Catalog(), topic)
+	return refusal.Explain(func(h adminapi.Holder) adminapi.Holder { return b.Conceal(who, h) })
+}
+
+// FullDiskHolders names the holders on a full disk that has a replica of a topic, for a principal, or returns "".
+func (g Gateway) FullDiskHolders(who *access.Who, topic string) string {
+	b := partsOf(g.b).core
+	t, exists := b.Store.Catalog().Topic(topic)
+	if !exists || len(b.SpaceReports.Peek().Disks) == 0 {
+		return ""
+	}
+	var brokers []int32
+	for _, p := range t.Partitions {
+		brokers = append(brokers, p.Replicas...)
+	}
+	return b.FullDiskHolders(brokers, func(h adminapi.Holder) adminapi.Holder { return b.Conceal(who, h) })
 }
 
 // Leader returns a topic's ID and the leader of one of its partitions, or -1 if this broker knows of none.

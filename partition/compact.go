@@ -71,6 +71,9 @@ type CompactOptions struct {
 	// SkipDirty leaves the dirty range as it is. The run then reads only the segments in which a delete horizon has
 	// passed or must be shortened.
 	SkipDirty bool
+	// MergeMs, unless it is 0, limits the time between the entries of the segments that are merged into one. A segment
+	// expires with its newest record, so merging keeps the older ones from retention.
+	MergeMs int64
 	// Install, if set, is called with the files of each step but the last. It must pass step to TakeCompaction or
 	// abandon it, and return once a durable checkpoint has installed the files. Without it the whole run is one step.
 	Install func(step *Compaction) error

@@ -157,6 +157,15 @@ func (g segmentGroup) bytes() (sum int64) {
 	return sum
 }
 
+// spans reports whether the group's offsets and entry times stay within their limits if a segment joins it.
+func (g segmentGroup) spans(r *rolledSegment, mergeMs int64) bool {
+	first := &g[0].info
+	if r.info.End-first.Base > math.MaxInt32 {
+		return false
+	}
+	return mergeMs == 0 || r.info.LastWall-first.FirstWall <= mergeMs
+}
+
 // groupBytes returns the size limit of a group.
 func (c *CompactionConfig) groupBytes() int64 {
 	if c.SegmentBytes <= 0 {
@@ -166,8 +175,9 @@ func (c *CompactionConfig) groupBytes() int64 {
 }
 
 // groups splits the rolled segments that overlap [LogStart, end) into groups. A segment joins the previous group if
-// their total size fits segment.bytes and their offset range fits 31 bits.
-func (v *View) groups(end int64, c CompactionConfig) (out []segmentGroup) {
+// their total size fits segment.bytes, their offset range fits 31 bits, and their entry times fit mergeMs, unless that
+// is 0.
+func (v *View) groups(end int64, c CompactionConfig, mergeMs int64) (out []segmentGroup) {
 	limit := c.groupBytes()
 	var bytes int64
 	for _, r := range v.rolled {
@@ -178,7 +188,7 @@ func (v *View) groups(end int64, c CompactionConfig) (out []segmentGroup) {
 			break
 		}
 		n := len(out)
-		if n == 0 || bytes+r.info.Bytes > limit || r.info.End-out[n-1][0].info.Base > math.MaxInt32 {
+		if n == 0 || bytes+r.info.Bytes > limit || !out[n-1].spans(r, mergeMs) {
 			out = append(out, nil)
 			n, bytes = n+1, 0
 		}

@@ -5,8 +5,10 @@ import (
 	"slices"
 )
 
-// Hold keeps compaction away from the records that a reader, such as a table or a queue, has not finished.
+// Hold keeps retention and compaction away from the records that a table or a queue has not finished.
 type Hold struct {
+	// Group is the share group of a queue. It is empty for a table.
+	Group string
 	// From is the first offset that the reader needs.
 	From int64
 	// Bytes limits the size of the held records. Beyond it, the oldest segments are compacted first.

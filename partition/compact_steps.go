@@ -22,7 +22,7 @@ func (c *CompactionConfig) stepBytes() int64 {
 // tombstone below the previous mark, whose values an earlier run has removed. A marker is removed only if the pass has
 // met no batch of its transaction.
 func (c *Compaction) compactGroups() error {
-	groups := c.view.groups(c.end, c.config)
+	groups := c.view.groups(c.end, c.config, c.options.MergeMs)
 	wanted := c.wantedGroups(groups)
 	for i, g := range groups {
 		var err error

@@ -103,28 +103,6 @@ func (l *Log) Evict(c RetentionConfig, wall, limit int64) bool {
 	return true
 }
 
-// retained returns the candidates for deletion by retention, and their total size: the remote extents, described as
-// segments, followed by the local segments that end after them. A segment that overlaps the last extent counts as at
-// most one byte.
-func (l *Log) retained() (all []SegmentInfo, bytes int64) {
-	if l.remote == nil {
-		return l.segments(), l.rolledBytes + l.info.Bytes
-	}
-	for _, e := range l.remote.Extents {
-		all = append(all, SegmentInfo{Base: e.Start, End: e.End, Bytes: e.Bytes, MaxTimestamp: e.MaxTimestamp, LastWall: e.Wall})
-	}
-	bytes = l.remote.Bytes
-	for _, s := range l.segments() {
-		if end := l.remote.End(); s.End > end {
-			if s.Base < end {
-				s.Bytes = min(s.Bytes, 1) // partly uploaded: counting those bytes twice would delete too much
-			}
-			all, bytes = append(all, s), bytes+s.Bytes
-		}
-	}
-	return all, bytes
-}
-
 // SegmentsFrom describes the rolled segments that end after an offset, and the active one.
 func (v *View) SegmentsFrom(offset int64) (rolled []SegmentInfo, active SegmentInfo) {
 	for _, r := range v.rolled[v.segmentAt(offset):] {

@@ -264,7 +264,6 @@ func (l *Log) RollNeeded(incoming Incoming, c RollConfig, wall int64) bool {
 // RetentionStart returns the log start that retention requires at time wall, and whether it is above the current one.
 // It equals the log end if the active segment has expired too.
 func (l *Log) RetentionStart(c RetentionConfig, wall int64) (int64, bool) {
-	segments, bytes := l.retained()
-	start := retentionStart(l.logStart, segments, bytes, c, wall)
+	start := l.Retained().Start(c, wall)
 	return start, start > l.logStart
 }

@@ -151,12 +151,20 @@ func TestCommandsAndHTTPNameTheNamespace(t *testing.T) {
 	b := startBroker(t)
 	at, k := "--brokers="+b.Listen, connectTeam(t, []string{b.Listen}, "")
 	millrace("", "produce", "shop.t", "first", at).wantOutput(t, "")
+	for _, command := range []string{"queue create idle shop.t", "config alter topic shop.t --set retention.ms=1 --yes"} {
+		if r := millrace("", append(strings.Fields(command), at)...); r.code != cli.ExitOK {
+			t.Fatalf("%s: got %s, want no error", command, r.err)
+		}
+	}
 	declareNamespace(t, k, adminapi.Namespace{Prefix: "shop.", Owner: "team-shop", MaxBytes: 1, MaxPartitions: 1})
 	writes := adminapi.BudgetRequest{Topic: "shop.t"}
-	eventually(t, "the namespace is full", func() bool { return k.CheckBudget(t.Context(), writes) != nil })
+	const held = "group idle holds back "
+	eventually(t, "the namespace is full", func() bool {
+		return strings.Contains(fmt.Sprint(k.CheckBudget(t.Context(), writes)), held)
+	})
 
 	const full = "(owner: team-shop) has used up its budget of 1 B"
-	untilTimeout(full, "produce", "shop.t", "x", at).wantError(t, cli.ExitRefused, full, "--max-bytes")
+	untilTimeout(full, "produce", "shop.t", "x", at).wantError(t, cli.ExitRefused, full, held, "--max-bytes")
 	untilTimeout(full, "produce", "shop.t", "x", "--expect", "1", at).wantError(t, cli.ExitRefused, full)
 	millrace("", "bench", "txn", "--topic", "shop.t", "--records", "1", at).wantError(t, cli.ExitRefused, full)
 	for _, command := range []string{"produce shop.new x", "topic create shop.new"} {
@@ -180,8 +188,19 @@ func TestCommandsAndHTTPNameTheNamespace(t *testing.T) {
 		}
 		body, _ := io.ReadAll(a.Body)
 		a.Body.Close()
-		if !strings.Contains(string(body), full) {
-			t.Errorf("%s: got %d %s, want the budget named", q.path, a.StatusCode, body)
+		if !strings.Contains(string(body), full) || !strings.Contains(string(body), held) {
+			t.Errorf("%s: got %d %s, want the budget and the holder named", q.path, a.StatusCode, body)
+		}
+	}
+	for _, page := range []string{"/ui/", "/ui/namespaces"} {
+		a, err := http.Get("http://" + b.HTTP + page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, _ := io.ReadAll(a.Body)
+		a.Body.Close()
+		if !strings.Contains(string(body), held) {
+			t.Errorf("%s: got %d %s, want the holder named", page, a.StatusCode, body)
 		}
 	}
 	millrace("", "consume", "shop.t", "--from-beginning", "--until-end", at).want(t, cli.ExitOK, "first\n")

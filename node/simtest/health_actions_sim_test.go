@@ -49,6 +49,7 @@ var actionCases = map[*health.Kind]actionCase{
 	health.DiskSlow:        {nodes: 3, probed: true, cause: slowDownDisk},
 	health.DiskFull:        {probed: true, cause: fillDataVolume(100)},
 	health.DiskFilling:     {cause: fillDataVolume(93)},
+	health.DiskHeld:        {cause: forgetQueueOnLowDisk},
 	health.WALFull:         {probed: true, cause: fillWALVolumeAndBeRefused},
 	health.WALFilling:      {cause: fillWALVolume(93)},
 	health.InodesFull:      {probed: true, cause: useInodes(95)},
@@ -79,6 +80,7 @@ var actionCases = map[*health.Kind]actionCase{
 	health.QueueRecordsSkipped: {cause: receiveWithoutQueue},
 	health.QueueHoldIgnored:    {cause: endHold},
 	health.QueueCopiesDenied:   {secured: true, cause: denyCopies},
+	health.QueueCopiesOmitted:  {cause: fillNamespaceOfLetters},
 	health.QueueNearRetention:  {cause: approachQueueRetention},
 	health.QueueRecordsRemoved: {cause: removeUnfinishedRecords},
 }

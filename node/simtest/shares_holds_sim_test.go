@@ -43,10 +43,14 @@ func (x *configWorld) permit(topic string, to access.Operation) {
 }
 
 func (x *configWorld) createTopicACL(topic string, to access.Operation, permission int8) {
+	x.createACL(access.Topic, topic, to, permission)
+}
+
+func (x *configWorld) createACL(on access.Resource, name string, to access.Operation, permission int8) {
 	const literal = 3
 	q := wire.NewCreateAclsRequest()
 	q.Creations = []wire.CreateAclsRequestAclCreation{{
-		ResourceType: int8(access.Topic), ResourceName: topic, ResourcePatternType: literal,
+		ResourceType: int8(on), ResourceName: name, ResourcePatternType: literal,
 		Principal: "User:*", Host: "*", Operation: int8(to), PermissionType: permission,
 	}}
 	x.must(x.ask(x.c.Any(), q).(*wire.CreateAclsResponse).Results[0].ErrorCode.Err())

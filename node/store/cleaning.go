@@ -13,6 +13,7 @@ type (
 	StuckCompaction    = cleaning.StuckCompaction
 	SourceCompaction   = cleaning.SourceCompaction
 	DeletionPolicy     = cleaning.DeletionPolicy
+	Held               = cleaning.Held
 )
 
 // ErrPolicyUnconfirmed means that a deletion must wait, because the local configs may be outdated.

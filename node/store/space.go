@@ -34,6 +34,12 @@ func (s *Set) monitorSpace(w host.Waiter) {
 	}
 }
 
+// Headroom is diskspace.Monitor.Headroom.
+func (s *Set) Headroom() (bytes, low int64) { return s.space.Headroom() }
+
+// CheckSpaceSoon has the free space measured ahead of the periodic check.
+func (s *Set) CheckSpaceSoon() { s.space.Allowance.Waiter().Wake() }
+
 // fullDisk is the event that the local disk has become nearly full, or has space again.
 type fullDisk struct{ full bool }
 

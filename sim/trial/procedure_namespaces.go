@@ -9,6 +9,7 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/net/wire"
+	"millrace/node"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"
@@ -24,6 +25,10 @@ const (
 	overshootTime = 8 * time.Second
 	// teamReplicas is the replication factor of the teams' topics.
 	teamReplicas = 3
+	// Three records fill a segment, whose file takes one block. So each takes between recordOnDisk and one byte more,
+	// and a segment that is not full takes up to blockBytes more.
+	blockBytes   = 4096
+	recordOnDisk = blockBytes / 3
 	// never is a time that no run reaches.
 	never = time.Duration(math.MaxInt64 / 2)
 )
@@ -50,7 +55,13 @@ type sharedCluster struct {
 
 func shareCluster(r *round) {
 	x := &sharedCluster{t: r.t, d: r.d, session: 3 * time.Second, exceeded: never, stopped: never}
-	r.err = x.inCluster("shared-", sim.Pick(x.d, 3, 4), x.configure, x.run)
+	r.err = x.inCluster("shared-", sim.Pick(x.d, 3, 4), x.configureTeams, x.run)
+}
+
+// configureTeams leaves the segments without index files, so that the space which they take is known.
+func (x *sharedCluster) configureTeams(b *broker, c *node.Config, nodes int) {
+	x.configure(b, c, nodes)
+	c.SegmentBytes, c.IndexInterval = blockBytes, blockBytes
 }
 
 func (x *sharedCluster) run() {
@@ -60,9 +71,10 @@ func (x *sharedCluster) run() {
 	}
 	x.greedy, x.partitions = x.partitions[:2], x.partitions[2:]
 	x.namespace = adminapi.Namespace{
-		Prefix: "outlasting", Owner: "greedy", MaxBytes: teamReplicas * oldRecordBytes * x.d.Between(40, 160),
+		Prefix: "outlasting", Owner: "greedy", MaxBytes: teamReplicas * recordOnDisk * x.d.Between(40, 160),
 		MaxPartitions: 5, MinReplicas: 2,
 	}
+	x.mayHold = int64(len(x.greedy)) * teamReplicas * blockBytes
 	x.declare(x.namespace)
 	x.declare(adminapi.Namespace{Prefix: x.partitions[0].topic, Owner: "modest", MaxBytes: 1 << 30})
 	x.createConcurrently()
@@ -158,6 +170,7 @@ func (x *sharedCluster) reassignGreedy() {
 	p.target = pickSome(x.d, x.ids, teamReplicas)
 	x.log("reassignment", "partition", p, "to", p.target)
 	x.throttle(p, "*")
+	x.mayHold += teamReplicas * blockBytes // a reassignment closes the active segment
 	x.await(checks.O19, func() error { return client.Reassign(x.c, x.anyAddr(), p.topic, 0, p.target) })
 	x.sleep(overshootTime)
 	x.throttle(p, "")
@@ -233,7 +246,6 @@ func (x *sharedCluster) storeIdempotently() (retry func() error) {
 	})
 	send := func(sequence int32) error { return x.writeAs(x.c, p, id, sequence, "idempotent") }
 	x.await(checks.P1, func() error { return send(0) })
-	x.mayHold += teamReplicas * (batchOverhead + int64(len("idempotent")))
 	return func() error {
 		if err := send(0); err != nil {
 			return fmt.Errorf("the retry of a stored batch: %w", err)

@@ -11,9 +11,6 @@ import (
 	"millrace/sim/internal/checks"
 )
 
-// batchOverhead is at least what a batch of one record stores beside its value.
-const batchOverhead = 80
-
 // startTeams starts a producer for each team.
 func (x *sharedCluster) startTeams() {
 	x.startTeam("greedy", x.writeGreedily)
@@ -40,7 +37,7 @@ func (x *sharedCluster) startTeam(name string, write func(*client.Client, *sim.D
 
 // writeGreedily sends a record of the greedy team, and checks its outcome against the budget.
 func (x *sharedCluster) writeGreedily(c *client.Client, d *sim.Draws) {
-	const maxStored = teamReplicas * (oldRecordBytes + batchOverhead)
+	const maxStored = teamReplicas * (recordOnDisk + 1)
 	if x.holds >= x.target {
 		return
 	}
@@ -59,7 +56,7 @@ func (x *sharedCluster) writeGreedily(c *client.Client, d *sim.Draws) {
 		return
 	}
 	x.accepted = sent
-	x.holds += teamReplicas * oldRecordBytes
+	x.holds += teamReplicas * recordOnDisk
 	if late := sent - max(x.exceeded, x.controlled); late > overshootTime {
 		x.violate(checks.O18, "%v has accepted a record %v after its namespace exceeded the budget, want at most %v",
 			p, late, overshootTime)

@@ -10,7 +10,7 @@ const (
 	CallNamespaceDelete Call[NamespaceDeletion, NamespaceDeletion] = "namespace.delete"
 	// CallNamespaceList lists all namespaces, sorted by prefix.
 	CallNamespaceList Call[struct{}, NamespaceList] = "namespace.list"
-	// CallNamespaceRefusal returns why the budget of a topic's namespace refuses producers, if it does.
+	// CallNamespaceRefusal returns why a budget or a low disk refuses the producers of a topic, if one does.
 	CallNamespaceRefusal Call[BudgetRequest, BudgetRefusal] = "namespace.refusal"
 )
 
@@ -70,10 +70,16 @@ type BudgetRequest struct {
 	TransactionalID string `json:"transactionalId,omitempty"`
 }
 
-// BudgetRefusal is why the budget of a namespace refuses producers. It is empty if it does not.
+// BudgetRefusal is why the producers of a topic are refused: its namespace has used up its budget, or its queues hold
+// too much of a low disk. It is empty if they are not.
 type BudgetRefusal struct {
+	// Prefix is that of the full namespace, and empty for a low disk.
 	Prefix  string `json:"prefix,omitempty"`
 	Message string `json:"message,omitempty"`
+	// Held is set if the message names holders.
+	Held bool `json:"held,omitempty"`
+	// Partitions has the refused ones in ascending order, unless all are.
+	Partitions []int32 `json:"partitions,omitempty"`
 }
 
 // RestorePrefix begins the transactional ids of the commands that restore records. No budget refuses them.

@@ -20,6 +20,8 @@ type NamespaceUsageRequest struct {
 type NamespaceUsageReport struct {
 	Namespaces []NamespaceUsage `json:"namespaces"`
 	Topics     []NamespaceTopic `json:"topics"`
+	// Holders are the queues and tables that keep records of those topics beyond their retention, with replicas.
+	Holders Holders `json:"holders,omitempty"`
 	// Quotas are those that apply to the client's user or address.
 	Quotas []OwnQuota `json:"quotas"`
 	// Unconfirmed is set if no controller has responded, so that the days may lack recent uses.

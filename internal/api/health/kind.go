@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
 )
 
@@ -82,6 +83,9 @@ type Problem struct {
 	// Cause and Action are empty if neither the broker nor the client knows the kind.
 	Cause  string `json:"why,omitempty"`
 	Action string `json:"action,omitempty"`
+	// Holders keep some of the space that is lacking. Only NameHolders puts them into the texts, because it depends on
+	// the client which names it may see.
+	Holders adminapi.Holders `json:"holders,omitempty"`
 }
 
 // Problem returns a problem of this kind with the usual cause.

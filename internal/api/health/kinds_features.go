@@ -218,6 +218,13 @@ var (
 		Action: "run `millrace queue create {group} {topic}` with READ on the topic and WRITE on the dead letter " +
 			"topic, or set the group's errors.deadletterqueue.copy.record.enable=false",
 	})
+	QueueCopiesOmitted = define(Kind{
+		Name: "queue-copies-omitted", Severity: Warning,
+		Meaning: "A share group's dead letters only locate a topic's records, since their namespace is full.",
+		Cause:   "the records are from outside the namespace of the dead letter topic, so no budget limits them",
+		Action: "see `millrace namespace usage {namespace}`, and free space or raise the budget; " +
+			"replay the letters without a copy before retention removes their records",
+	})
 	QueueNearRetention = define(Kind{
 		Name: "queue-near-retention", Severity: Warning,
 		Meaning: "An unfinished record of a share group has used 80% of its retention, and of its hold if it has one. " +

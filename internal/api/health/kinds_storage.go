@@ -17,6 +17,12 @@ var (
 		Name: "disk-filling", Severity: Warning, Meaning: "A broker's data volume is at least 90% full.",
 		Cause: "the broker rejects writes before the space runs out", Action: freeDataVolume,
 	})
+	DiskHeld = define(Kind{
+		Name: "disk-held", Severity: Warning,
+		Meaning: "A broker's data volume is low, so the partitions whose queues hold back the most refuse producers.",
+		Cause:   "retention holds keep unfinished records beyond their retention; workers and other partitions go on",
+		Action:  releaseHolds + ", or enlarge the disk",
+	})
 	WALFull = define(Kind{
 		Name: "wal-full", Severity: Error, Meaning: "The volume that only a broker's WAL uses is nearly full, so it rejects writes.",
 		Cause: "it rejects writes, to keep space for recovery", Action: freeWALVolume,

@@ -146,6 +146,14 @@ func OfQueue(broker int32, t adminapi.QueueTotals) (found []Problem) {
 	return found
 }
 
+// OfOmittedCopies returns the warning for a share group whose dead letters are in a full namespace, outside of which
+// the topic lies.
+func OfOmittedCopies(group, topic, prefix string) Problem {
+	message := fmt.Sprintf("dead letters of share group %s get no copies of records of topic %s while namespace '%s' "+
+		"is full", human.Printable(group), topic, prefix)
+	return QueueCopiesOmitted.Problem(Subject{Group: group, Topic: topic, Namespace: prefix}, message)
+}
+
 // lacksHold reports whether a hold, which may be nil, is ignored or lacks permission. A maximum that only lowers it is
 // no problem, since a group has one hold for all of its topics.
 func lacksHold(h *adminapi.QueueHold) bool {

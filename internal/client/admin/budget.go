@@ -16,8 +16,8 @@ import (
 // budgetPatience is how long records wait before a full budget counts as their failure, and the time between checks.
 const budgetPatience = 5 * time.Second
 
-// CheckBudget returns an error if the budget of a topic's namespace is known to refuse producers. They only see
-// timeouts, because they retry until there is space.
+// CheckBudget returns an error if the budget of a topic's namespace, or what its queues hold of a low disk, is known to
+// refuse producers. They only see timeouts, because they retry until there is space.
 func (k Client) CheckBudget(ctx context.Context, q adminapi.BudgetRequest) error {
 	broker, err := k.ControllerID(ctx)
 	if err != nil {
@@ -28,11 +28,16 @@ func (k Client) CheckBudget(ctx context.Context, q adminapi.BudgetRequest) error
 		return nil
 	}
 	hint := health.NamespaceFull.ActionFor(health.Subject{Namespace: r.Prefix})
+	if r.Prefix == "" {
+		hint = health.DiskHeld.Action
+	} else if r.Held {
+		hint = health.WithHolders(hint)
+	}
 	return &Error{Kind: Rejected, Code: kerr.KafkaStorageError.Message, Message: r.Message, Hint: hint}
 }
 
-// ExplainProduce returns the cause of a produce error if that is the topic's namespace, and otherwise nil: its budget,
-// or a limit that has refused the automatic creation of the topic.
+// ExplainProduce returns the cause of a produce error if that is a refusal of CheckBudget, or a limit that has refused
+// the automatic creation of the topic. Otherwise it returns nil.
 func (k Client) ExplainProduce(ctx context.Context, topic string, err error) error {
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.PolicyViolation): // the latter from 0.8.0

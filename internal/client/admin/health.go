@@ -136,9 +136,28 @@ func (k Client) CheckDiskSpace(ctx context.Context) error {
 		if len(dirs.Dirs) > 0 && dirs.Dirs[0].UsableBytes >= 0 {
 			left = fmt.Sprintf(" (%d MiB are free in %s)", dirs.Dirs[0].UsableBytes>>20, dirs.Dirs[0].Dir)
 		}
-		return &Error{Kind: Rejected, Code: kerr.KafkaStorageError.Message,
+		full := &Error{Kind: Rejected, Code: kerr.KafkaStorageError.Message,
 			Message: fmt.Sprintf("the disk of broker %d is nearly full%s: it rejects writes", b.NodeID, left),
 			Hint:    "free disk space there, or delete topics or records: `millrace topic delete-records`"}
+		if holders := k.fullDiskHolders(ctx, b.NodeID); len(holders) > 0 {
+			full.Message += "; " + holders.String()
+			full.Hint = health.WithHolders(full.Hint)
+		}
+		return full
+	}
+	return nil
+}
+
+// fullDiskHolders returns the largest holders on a broker's full disk. They are advice, so a failure leaves them out.
+func (k Client) fullDiskHolders(ctx context.Context, broker int32) adminapi.Holders {
+	h, err := k.reportedHealth(ctx)
+	if err != nil {
+		return nil
+	}
+	for _, p := range h.Problems {
+		if health.DiskFull.Is(p) && health.IsAbout(p, broker) {
+			return p.Holders
+		}
 	}
 	return nil
 }

@@ -91,6 +91,18 @@ func DescribeDeletedBytes(u *adminapi.NamespaceUsage) string {
 		u.Namespace.Prefix, human.Bytes(u.DeletedBytes))
 }
 
+// HoldersByNamespace returns the holders of a report by the prefix of their topic's namespace, which is "" for none.
+func HoldersByNamespace(r *adminapi.NamespaceUsageReport) map[string]adminapi.Holders {
+	prefixes, holders := map[string]string{}, map[string]adminapi.Holders{}
+	for _, t := range r.Topics {
+		prefixes[t.Topic] = t.Namespace
+	}
+	for _, h := range r.Holders {
+		holders[prefixes[h.Topic]] = append(holders[prefixes[h.Topic]], h)
+	}
+	return holders
+}
+
 // BudgetWarnings returns, by prefix, a warning for each namespace whose topics would already fill its budget once the
 // namespaces are declared. The warnings are advice, so a failure leaves them out.
 func (k Client) BudgetWarnings(ctx context.Context, declared ...adminapi.Namespace) map[string][]string {
@@ -111,11 +123,18 @@ func (k Client) BudgetWarnings(ctx context.Context, declared ...adminapi.Namespa
 	for _, t := range r.Topics {
 		sizes[NamespaceOf(byPrefix, t.Topic).Prefix] += t.Bytes
 	}
-	warnings := map[string][]string{}
+	warnings, holders := map[string][]string{}, map[string]adminapi.Holders{}
+	for _, h := range r.Holders {
+		prefix := NamespaceOf(byPrefix, h.Topic).Prefix
+		holders[prefix] = append(holders[prefix], h)
+	}
 	for _, n := range declared {
 		if n.MaxBytes > 0 && sizes[n.Prefix] >= n.MaxBytes {
-			held := human.Bytes(sizes[n.Prefix])
-			warnings[n.Prefix] = []string{"its topics hold " + held + ", so this budget refuses their producers"}
+			warning := "its topics hold " + human.Bytes(sizes[n.Prefix]) + ", so this budget refuses their producers"
+			if held := holders[n.Prefix]; len(held) > 0 {
+				warning += "; " + held.String()
+			}
+			warnings[n.Prefix] = []string{warning}
 		}
 	}
 	return warnings

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
 )
 
@@ -26,8 +27,9 @@ type RetentionScope struct {
 	Broker *int32
 }
 
-// DescribeRetentionLoss says how many records retention deletes once the changed topic configs apply. A count that is
-// not available in time is reported as unknown, with a total of -1.
+// DescribeRetentionLoss says how many records retention deletes once the changed topic configs apply, and which holds
+// delay that. The total includes the held records. A count that is not available in time is reported as unknown, with a
+// total of -1.
 func (k Client) DescribeRetentionLoss(
 	ctx context.Context, scope RetentionScope, changed map[string]string,
 ) (text string, total int64) {
@@ -44,20 +46,67 @@ func (k Client) DescribeRetentionLoss(
 	for p, n := range loss.records {
 		total, topics[p.Topic] = AddOffsets(total, n), true
 	}
-	text = human.Count(int(total), "record")
-	switch {
-	case total == 0:
+	if total == 0 {
 		return "no record is beyond the limits yet", 0
-	case loss.estimated:
-		text = "about " + text
 	}
+	count := func(records int64) string {
+		if loss.estimated && records > 0 {
+			return "about " + human.Count(int(records), "record")
+		}
+		return human.Count(int(records), "record")
+	}
+	held := k.retentionHolders(ctx, loss)
+	if held.Records > 0 {
+		text = fmt.Sprintf("holds keep %s beyond the limits, which retention deletes only once they are released: %v",
+			count(held.Records), held.Holders)
+		if held.Records >= total {
+			return text, total
+		}
+		text += "; "
+	}
+	deleted := count(total - held.Records)
 	if scope.Topic == "" {
-		text += " of " + human.Count(len(topics), "topic")
+		deleted += " of " + human.Count(len(topics), "topic")
 	}
 	if scope.Broker != nil {
-		return fmt.Sprintf("retention can delete %s, in the partitions on broker %d", text, *scope.Broker), total
+		text += fmt.Sprintf("retention can delete %s, in the partitions on broker %d", deleted, *scope.Broker)
+		return text, total
 	}
-	return "retention will delete " + text + ", but none before its whole segment is beyond the limits", total
+	return text + "retention will delete " + deleted + ", but none before its whole segment is beyond the limits", total
+}
+
+// retentionHolders asks the leaders what holds keep of a loss. The records of a leader that cannot tell, such as one of
+// Kafka, count as deleted.
+func (k Client) retentionHolders(ctx context.Context, loss *retentionLoss) (sum adminapi.RetentionHolders) {
+	topics := map[string]bool{}
+	for p := range loss.records {
+		topics[p.Topic] = true
+	}
+	if foreign, err := k.isForeign(ctx); foreign || err != nil {
+		return sum
+	}
+	described, err := k.Admin.ListTopics(ctx, sortedKeys(topics)...)
+	if err != nil {
+		return sum
+	}
+	led := map[int32][]adminapi.ExpiringRecords{}
+	for p, records := range loss.records {
+		if d, known := described[p.Topic].Partitions[p.Partition]; known && d.Leader >= 0 && records > 0 {
+			expiring := adminapi.ExpiringRecords{Topic: p.Topic, Partition: p.Partition, Records: records}
+			led[d.Leader] = append(led[d.Leader], expiring)
+		}
+	}
+	ask := func(ctx context.Context, broker int32) (*adminapi.RetentionHolders, error) {
+		q := &adminapi.RetentionHoldersRequest{Partitions: led[broker]}
+		return Call(ctx, k, broker, adminapi.CallRetentionHolders, q)
+	}
+	for _, r := range askEach(ctx, slices.Sorted(maps.Keys(led)), ask) {
+		if r.err == nil {
+			sum.Records = AddOffsets(sum.Records, r.value.Records)
+			sum.Holders = adminapi.SumHolders(sum.Holders, r.value.Holders)
+		}
+	}
+	return sum
 }
 
 // limitToReplicas leaves out the partitions without a replica on a broker. It may come to lead any of the others.

@@ -156,7 +156,8 @@ func sortedConfigs(values map[string]string) (configs catalog.Configs) {
 	return configs
 }
 
-// warnOfLimits adds to each validated declaration of a namespace what its existing topics break.
+// warnOfLimits adds to the change of each namespace which limits it lifts, and to each validated declaration what its
+// existing topics break.
 func (c *Cluster) warnOfLimits(ctx context.Context, p *Plan) {
 	var declared []adminapi.Namespace
 	changed := map[string]bool{}
@@ -170,7 +171,11 @@ func (c *Cluster) warnOfLimits(ctx context.Context, p *Plan) {
 	limited, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	budgets := c.Admin.BudgetWarnings(limited, declared...)
+	lifts := admin.LiftWarnings(p.limits.before, p.limits.after)
 	for _, ch := range p.Changes {
+		if ch.Kind == kindNamespace {
+			ch.Warnings = append(ch.Warnings, lifts[ch.Name]...)
+		}
 		if ch.declared == nil {
 			continue
 		}

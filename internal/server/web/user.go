@@ -49,12 +49,17 @@ func (x *exchange) Throttled() int {
 	return int((x.s.pool.Throttled(x.who.User(), kind) + time.Second - 1) / time.Second)
 }
 
-func (x *exchange) OverBudget(topic string) string {
-	why := x.s.Broker().Gateway().BudgetRefusal(topic).Message
-	if why == "" || !x.Allowed(access.Write, access.Topic, topic) {
-		return ""
+func (x *exchange) LacksSpace(topic string) (why string, all bool) {
+	gateway := x.s.Broker().Gateway()
+	refusal := gateway.SpaceRefusal(x.who, topic)
+	why, all = refusal.Message, refusal.Message != "" && refusal.Partitions == nil
+	if why == "" {
+		why = gateway.FullDiskHolders(x.who, topic)
 	}
-	return why
+	if why == "" || !x.Allowed(access.Write, access.Topic, topic) {
+		return "", false
+	}
+	return why, all
 }
 
 func (x *exchange) Allowed(to access.Operation, on access.Resource, name string) bool {

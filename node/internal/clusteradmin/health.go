@@ -50,6 +50,11 @@ func (s *Service) describeHealth(c *core.Request, a *wire.DescribeClusterRespons
 			h.Warnings[i].Cause = "the cause may quote the topic's configs or records, so it needs DESCRIBE on the topic"
 		}
 	}
+	for _, list := range [][]Problem{h.Problems, h.Warnings} {
+		for i := range list {
+			health.NameHolders(&list[i], c.Conceal)
+		}
+	}
 	a.MillraceHealth, _ = health.Encode(h.Result())
 }
 

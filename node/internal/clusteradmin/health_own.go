@@ -21,9 +21,9 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 		case onlyWAL:
 			all = append(all, health.OfUsage(health.WALFilling, id, v.Total, v.Free)...)
 		case v.Full:
-			all = append(all, adviseOnMoves(image, id, fullDisk(image, id))...)
+			all = append(all, s.explainUsage(image, fullDisk(image, id))...)
 		default:
-			all = append(all, adviseOnMoves(image, id, health.OfUsage(health.DiskFilling, id, v.Total, v.Free)...)...)
+			all = append(all, s.explainUsage(image, health.OfUsage(health.DiskFilling, id, v.Total, v.Free)...)...)
 		}
 		inodes := health.Inodes{Dir: v.Dir, Total: v.Inodes, Free: v.FreeInodes, Pending: v.PendingFiles, Full: v.InodesFull}
 		all = append(all, health.OfInodes(id, inodes)...)
@@ -129,6 +129,15 @@ func fullDisk(image *catalog.Image, id int32) Problem {
 		message += "; deleted topics take space until they are purged: see `millrace topic list-deleted`"
 	}
 	return health.DiskFull.Problem(health.OnBroker(id), message)
+}
+
+// explainUsage adds to the problems of this broker's data volume what fills it beyond retention: holds and
+// reassignments.
+func (s *Service) explainUsage(image *catalog.Image, problems ...Problem) []Problem {
+	for i := range problems {
+		problems[i].Holders = s.broker.LocalHolders(image)
+	}
+	return adviseOnMoves(image, s.broker.Config.NodeID, problems...)
 }
 
 // adviseOnMoves puts a remedy that deletes no records first, if reassignments are filling a broker's disk.

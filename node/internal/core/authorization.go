@@ -220,6 +220,9 @@ func (c *Request) ChangeCatalogAll(changes []CatalogChange, deadline host.Instan
 		if !unrestricted && results[i].Error == catalog.AccessChanged {
 			results[i] = catalog.Result{Error: AuthorizationError(change.Any[len(change.Any)-1].Resource), Message: "Authorization failed."}
 		}
+		if results[i].Error == wire.ErrKafkaStorageError {
+			results[i].Message = c.WithFullDiskHolders(results[i].Message, c.Broker.RunningBrokers(before))
+		}
 	}
 	return results
 }

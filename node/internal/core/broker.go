@@ -31,6 +31,8 @@ type Broker struct {
 	KeyStores *ListenerStores
 	// Rejections remembers the retriable errors of idempotent batches, for the shards and the produce handler.
 	Rejections *batchorder.Table
+	// SpaceReports has the holders on low disks and in namespaces, by which producers are refused and told why.
+	SpaceReports *host.Snapshot[SpaceReports]
 	// ClientUsage counts the requests of each client.
 	ClientUsage *clientusage.Table
 	// encryption runs the task that encrypts stored passwords; nil without a secret.
@@ -67,6 +69,7 @@ func Start(h host.Host, c Config, features func(*Broker) []Feature) (*Broker, er
 	b.limited = loglimit.New(h)
 	b.started = host.NewFuture[struct{}](h.Tasks)
 	b.gateway = newGateway(h.Tasks)
+	b.SpaceReports = host.NewSnapshot(h.Tasks, &SpaceReports{})
 	if err := b.install(features(b)); err != nil {
 		return nil, fmt.Errorf("register features: %w", err)
 	}

@@ -32,3 +32,16 @@ func (b *Broker) SetterMayCopy(setter *access.Who, topic string) bool {
 	}
 	return b.Allows(setter, OnTopic(access.Read, topic))
 }
+
+// CopiesOverBudget returns the namespace of a share group's dead letter topic if that is too full for copies of a
+// topic's records, or nil. Records from within it are still copied: its producers are refused, which limits them.
+func (s *Settings) CopiesOverBudget(image *catalog.Image, group, topic string) *catalog.Namespace {
+	if !image.HasFullNamespace() {
+		return nil
+	}
+	full := image.FullNamespaceOf(s.CopiesTopic(image, group))
+	if full == image.NamespaceOf(topic) {
+		return nil
+	}
+	return full
+}

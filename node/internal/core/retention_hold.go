@@ -7,6 +7,16 @@ import (
 	"millrace/node/internal/holdgrant"
 )
 
+// HasHold reports whether any share group has the config of a retention hold.
+func HasHold(image *catalog.Image) bool {
+	for _, r := range image.Resources.All {
+		if _, set := r.Configs.Get(config.ShareRetentionHold); set && r.Type == catalog.ResourceGroup {
+			return true
+		}
+	}
+	return false
+}
+
 // ConfiguredHold returns the retention hold that a share group asks for, or 0.
 func (s *Settings) ConfiguredHold(image *catalog.Image, group string) int64 {
 	return s.Layers(image).Group(image.Configs(catalog.ResourceGroup, group)).Int(config.ShareRetentionHold)

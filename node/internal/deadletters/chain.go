@@ -35,10 +35,7 @@ func (t *target) chain(letters []letter) (write, looping []letter) {
 			continue
 		}
 		if !t.copies {
-			l.record, l.omitted = nil, ""
-		}
-		if t.denied {
-			l.omitted = omittedDenied
+			l.record, l.omitted = nil, t.omitted
 		}
 		write = append(write, l)
 	}

@@ -36,7 +36,8 @@
 //	the record's own headers       those named __dlq.errors.* get the prefix __dlq.original., so that they cannot be
 //	                               mistaken for the broker's
 //	__dlq.errors.record.omitted    instead of all that: removed, unreadable, too large (for the dead letter topic,
-//	                               even compressed), or not permitted (package holdgrant)
+//	                               even compressed), not permitted (package holdgrant), or namespace full (that of the
+//	                               dead letter topic, for a record from outside it)
 //
 // The broker writes in its own name, without ACLs or quotas. Kafka's two guards limit where: the topic's name must have
 // the configured prefix, and the topic must have errors.deadletterqueue.group.enable.

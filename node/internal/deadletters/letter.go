@@ -30,6 +30,7 @@ const (
 	omittedUnreadable = "unreadable"
 	omittedTooLarge   = "too large"
 	omittedDenied     = "not permitted"
+	omittedOverBudget = "namespace full"
 )
 
 // letter is the dead letter of one offset.

@@ -29,8 +29,8 @@ type target struct {
 	// source is the name of the queue's topic; copies says that letters have a copy of their record.
 	source string
 	copies bool
-	// denied is set instead if the group asks for copies that nobody has permitted.
-	denied bool
+	// omitted is why they have none although the group asks for copies, or "".
+	omitted string
 	// chained is set if the source is a dead letter topic too.
 	chained bool
 }
@@ -71,7 +71,9 @@ func (a *attempt) target() (*target, error) {
 		source: source.Name, copies: group.Bool(configCopy), chained: a.broker.TopicConfig(image, source).DeadLetters,
 	}
 	if a.broker.CopiesDenied(image, a.group, source.Name) {
-		t.copies, t.denied = false, true
+		t.copies, t.omitted = false, omittedDenied
+	} else if a.broker.CopiesOverBudget(image, a.group, source.Name) != nil {
+		t.copies, t.omitted = false, omittedOverBudget
 	}
 	if a.limit > 0 {
 		t.config.MaxMessageBytes = min(t.config.MaxMessageBytes, a.limit)

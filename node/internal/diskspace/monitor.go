@@ -259,3 +259,11 @@ func HighMark(total, high int64) int64 {
 
 // MoveHeadroom returns the free space above the high mark that reassignments leave to producers.
 func MoveHeadroom(total int64) int64 { return min(maxMoveHeadroom, total/20) }
+
+// Headroom returns by how much the free space exceeded the high mark at the last check, and the headroom below which
+// the disk counts as low: that is twice the high mark, or a tenth of the disk if that is more.
+func (s *Monitor) Headroom() (bytes, low int64) {
+	total := s.Usage.Load().Total
+	high := HighMark(total, s.o.ReserveHigh)
+	return s.Moves.Left() + MoveHeadroom(total), max(high, total/10-high)
+}

@@ -49,8 +49,12 @@ func (s *Service) keepBudgets(g *tasks.Group) {
 	b.Store.WatchCatalog(w)
 	defer b.Store.UnwatchCatalog(w)
 	var last *Sizes // the survey whose verdicts are in force, or nil
-	for !g.Stopped() {
+	for seen := catalog.Empty(); !g.Stopped(); {
 		image, pause := b.Store.Catalog(), lookEvery
+		if concernsRetention(seen, image) {
+			b.Store.Retention.CheckNamespaces()
+		}
+		seen = image
 		switch {
 		case !needsSurveys(image):
 			w.Wait()
@@ -65,6 +69,22 @@ func (s *Service) keepBudgets(g *tasks.Group) {
 		}
 		g.Sleep(max(pause, 0))
 	}
+}
+
+// concernsRetention reports whether the namespaces have changed between two images, or one has begun to lack space.
+func concernsRetention(before, after *catalog.Image) bool {
+	if before.Namespaces != after.Namespaces {
+		return true
+	}
+	if before.Documents == after.Documents {
+		return false
+	}
+	for _, n := range after.Namespaces.All {
+		if after.BudgetOf(n) > before.BudgetOf(n) {
+			return true
+		}
+	}
+	return false
 }
 
 // nextSurvey returns when the survey after one is due.
@@ -84,6 +104,10 @@ func (s *Service) judge(g *tasks.Group) *Sizes {
 		return nil
 	}
 	image, bytes := sizes.image, sizes.judgedBytes()
+	holders := sizes.holdersOfFilling(bytes)
+	if len(holders) > 0 { // before the verdict, so that the first refusal names them
+		s.holds.Announce(holders)
+	}
 	command, changes := image.RecordBudgets(bytes)
 	if !changes {
 		return sizes
@@ -94,6 +118,9 @@ func (s *Service) judge(g *tasks.Group) *Sizes {
 	for _, n := range image.Namespaces.All {
 		was, is := image.BudgetOf(n), n.StateAt(bytes[n.Prefix])
 		about := []any{"prefix", n.Prefix, "owner", n.Owner, "bytes", bytes[n.Prefix], "budget", n.MaxBytes}
+		if held := holders[n.Prefix]; len(held) > 0 {
+			about = append(about, "holders", held.String())
+		}
 		switch log := s.broker.Host.Log; {
 		case was != catalog.BudgetFull && is == catalog.BudgetFull:
 			log.Warn("a namespace has used up its budget: rejecting its produce requests", about...)
@@ -118,24 +145,47 @@ func (s *Sizes) judgedBytes() map[string]int64 {
 	return bytes
 }
 
+// holdersOfFilling returns the holders of each namespace that lacks space at some sizes, by prefix.
+func (s *Sizes) holdersOfFilling(bytes map[string]int64) map[string]adminapi.Holders {
+	holders := map[string]adminapi.Holders{}
+	for _, n := range s.image.Namespaces.All {
+		if n.StateAt(bytes[n.Prefix]) != catalog.BudgetFree {
+			holders[n.Prefix] = nil
+		}
+	}
+	for _, h := range s.Holders {
+		n := s.image.NamespaceOf(h.Topic)
+		if n != nil && n.StateAt(bytes[n.Prefix]) != catalog.BudgetFree {
+			holders[n.Prefix] = append(holders[n.Prefix], h)
+		}
+	}
+	return holders
+}
+
 // refusal tells a producer why its writes are retried in vain: client libraries drop the message of a produce response.
 func (s *Service) refusal(c *core.Request, q *adminapi.BudgetRequest) (*adminapi.BudgetRefusal, error) {
 	if err := c.Authorize(core.OnTopic(access.Describe, q.Topic)).Err(); err != nil {
 		return nil, err
 	}
-	return new(c.BudgetRefusal(s.broker.Store.Catalog(), q.Topic, &q.TransactionalID)), nil
+	refusal := c.SpaceRefusal(s.broker.Store.Catalog(), q.Topic, &q.TransactionalID)
+	return new(refusal.Explain(c.Conceal)), nil
 }
 
-func problems(image *catalog.Image) (all []health.Problem) {
+func (s *Service) problems(image *catalog.Image) (all []health.Problem) {
+	holders := s.broker.SpaceReports.Peek().Namespaces
 	for _, n := range image.Namespaces.All {
-		subject := health.Subject{Namespace: n.Prefix}
-		switch image.BudgetOf(n) {
+		var p health.Problem
+		switch subject := (health.Subject{Namespace: n.Prefix}); image.BudgetOf(n) {
+		case catalog.BudgetFree:
+			continue
 		case catalog.BudgetFilling:
 			message := fmt.Sprintf("%v has used at least 80%% of its budget of %s", n, human.Bytes(n.MaxBytes))
-			all = append(all, health.NamespaceFilling.Problem(subject, message))
+			p = health.NamespaceFilling.Problem(subject, message)
 		case catalog.BudgetFull:
-			all = append(all, health.NamespaceFull.Problem(subject, core.BudgetMessage(n)))
+			p = health.NamespaceFull.Problem(subject, core.BudgetMessage(n))
 		}
+		p.Holders = holders[n.Prefix]
+		all = append(all, p)
 	}
 	return all
 }

@@ -8,7 +8,8 @@
 //
 // The controller surveys the sizes of all replicas, as the balancer does, and records in the cluster metadata when a
 // namespace reaches 80% or all of its budget, or falls below. The leaders of partitions refuse producers by that
-// verdict, so it stands without a controller. A cluster without namespaces runs no survey.
+// verdict, so it stands without a controller. A cluster without namespaces runs no survey. Sizes count whole blocks
+// for each file, and come with the holds that keep records beyond retention (package holds).
 //
 // # Last use
 //

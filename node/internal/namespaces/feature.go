@@ -8,6 +8,7 @@ import (
 	"millrace/node/host"
 	"millrace/node/internal/balance"
 	"millrace/node/internal/core"
+	"millrace/node/internal/holds"
 )
 
 // Surveyor returns the load of each broker that responds.
@@ -20,6 +21,7 @@ type Service struct {
 
 	broker *core.Broker
 	loads  Surveyor
+	holds  *holds.Service
 	// budgets has the task that keeps the verdicts.
 	budgets *core.OnDemand
 	// surveyed is the last survey, or nil. surveying serializes its writers.
@@ -29,8 +31,8 @@ type Service struct {
 }
 
 // New returns the feature for a broker.
-func New(b *core.Broker, loads Surveyor) *Service {
-	s := &Service{broker: b, loads: loads}
+func New(b *core.Broker, loads Surveyor, held *holds.Service) *Service {
+	s := &Service{broker: b, loads: loads, holds: held}
 	alter := core.OnCluster(access.Alter)
 	s.Feature = core.Feature{
 		Name: "namespaces",
@@ -42,7 +44,7 @@ func New(b *core.Broker, loads Surveyor) *Service {
 			core.AdminPerResource(adminapi.CallNamespaceUsage,
 				core.Needs(access.Topic, access.Describe).Or(access.Cluster, access.Describe), s.usage),
 		},
-		Init: s.init, Reconciled: s.reconciled, Metrics: s.metrics, Problems: problems,
+		Init: s.init, Reconciled: s.reconciled, Metrics: s.metrics, Problems: s.problems,
 		Used: func(image *catalog.Image, use catalog.TopicUse) { s.uses.note(image, use) },
 		Stop: func() { s.uses.stop() },
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/node/catalog"
 	"millrace/node/host"
 	"millrace/node/internal/balance"
@@ -27,6 +28,8 @@ type Sizes struct {
 	Topics map[catalog.ID]Size
 	// Namespaces has the sums of those, by prefix.
 	Namespaces map[string]Size
+	// Holders keep parts of the topics beyond their retention, on the brokers that have responded.
+	Holders adminapi.Holders
 
 	// image is the metadata at began, which is when the survey started. The controller's next one is due at next.
 	image       *catalog.Image
@@ -52,7 +55,9 @@ func (s *Service) Sizes(maxAge time.Duration) (sizes *Sizes) {
 		if sizes != nil && began.Sub(sizes.began) > 2*measureEvery { // this broker has not followed the sizes since
 			sizes = nil
 		}
+		holders := s.holds.Survey(image)
 		sizes = measure(image, s.loads(image), s.leaderOf, sizes)
+		sizes.Holders = holders()
 		sizes.began, sizes.next = began, nextSurvey(image, began)
 		s.surveyed.Store(sizes)
 	})

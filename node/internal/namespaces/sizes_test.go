@@ -8,7 +8,6 @@ import (
 	"millrace/node/catalog"
 	"millrace/node/internal/balance"
 	"millrace/node/internal/catalogtest"
-	"millrace/node/internal/core"
 )
 
 func firstReplica(t *catalog.Topic, index int) int32 { return t.Partitions[index].Replicas[0] }
@@ -132,7 +131,7 @@ func BenchmarkProduce(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			topic := catalogtest.Name(777)
 			for b.Loop() {
-				core.BudgetRefusal(c.image, topic)
+				c.image.FullNamespaceOf(topic)
 			}
 		})
 	}

@@ -33,7 +33,7 @@ func (s *Service) usage(c *core.Request, q *adminapi.NamespaceUsageRequest) (*ad
 	if r.Unconfirmed {
 		image = s.broker.Store.Catalog()
 	}
-	hasTopics := map[string]bool{}
+	hasTopics, shown := map[string]bool{}, map[string]bool{}
 	for _, t := range image.Topics.All {
 		u := topicUsage(image, t, sizes, now)
 		selected := !catalog.OutsideNamespaces(t.Name) && (q.Prefix == "" || q.Prefix == u.Namespace)
@@ -44,6 +44,12 @@ func (s *Service) usage(c *core.Request, q *adminapi.NamespaceUsageRequest) (*ad
 			u.UnusedMs = 0
 		}
 		r.Topics, hasTopics[u.Namespace] = append(r.Topics, u), true
+		shown[t.Name] = true
+	}
+	for _, h := range sizes.Holders {
+		if shown[h.Topic] {
+			r.Holders = append(r.Holders, c.Conceal(h))
+		}
 	}
 	deleted := deletedBytes(image, sizes)
 	for _, n := range image.Namespaces.All {

@@ -90,9 +90,12 @@ func (s *Service) unreadDelays(c *core.Request) map[[2]string]int64 {
 	return counts
 }
 
-func (s *Service) ownProblems(*catalog.Image) (all []health.Problem) {
+func (s *Service) ownProblems(image *catalog.Image) (all []health.Problem) {
 	for _, t := range s.totals() {
 		all = append(all, health.OfQueue(s.broker.Config.NodeID, t)...)
+		if full := s.broker.CopiesOverBudget(image, t.Group, t.Topic); full != nil && !t.CopiesDenied {
+			all = append(all, health.OfOmittedCopies(t.Group, t.Topic, full.Prefix))
+		}
 	}
 	return s.addCompacted(all)
 }

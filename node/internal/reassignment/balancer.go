@@ -165,10 +165,12 @@ func brokersOf(image *catalog.Image) (brokers []*catalog.Broker) {
 	return brokers
 }
 
-// Loads returns the load of each broker that responds, with counters instead of rates. It leaves the balancer's state
-// alone, so any task of a started broker may call it.
+// Loads returns the load of each broker that responds, with counters instead of rates, and with the space that the
+// partitions' files take as their sizes. It leaves the balancer's state alone, so any task of a started broker may
+// call it.
 func (s *Service) Loads(image *catalog.Image) (loads []balance.Load) {
-	reports, _ := collectLoads(s.tasks, s.broker.Host.Clock, brokersOf(image), s.loadOf) // it fails at a stop only
+	onDisk := func(r *catalog.Broker) (balance.Load, bool) { return s.requestLoad(r, true) }
+	reports, _ := collectLoads(s.tasks, s.broker.Host.Clock, brokersOf(image), onDisk) // it fails at a stop only
 	for _, r := range reports {
 		if r.ok {
 			loads = append(loads, r.load)
@@ -223,15 +225,23 @@ func (s *Service) sweep(image *catalog.Image, now host.Instant) {
 }
 
 // loadOf returns the load of one broker, or false if it does not respond.
-func (s *Service) loadOf(r *catalog.Broker) (balance.Load, bool) {
+func (s *Service) loadOf(r *catalog.Broker) (balance.Load, bool) { return s.requestLoad(r, false) }
+
+// requestLoad is loadOf with a choice of sizes. A request of one byte asks for the space on disk. Release 0.8.0 ignores
+// the request, and reports the size of the batches.
+func (s *Service) requestLoad(r *catalog.Broker, onDisk bool) (balance.Load, bool) {
 	b := s.broker
 	if r.Node == b.Config.NodeID {
-		return s.load(), true
+		return s.load(onDisk), true
 	}
 	if r.Fenced || !b.Store.Alive(r.Node) {
 		return balance.Load{}, false
 	}
-	answer, err := b.Store.Links().CallBulk(r.Node, callLoad, nil, b.Host.Clock.Now().Add(surveyTime))
+	var request []byte
+	if onDisk {
+		request = []byte{1}
+	}
+	answer, err := b.Store.Links().CallBulk(r.Node, callLoad, request, b.Host.Clock.Now().Add(surveyTime))
 	if err != nil {
 		return balance.Load{}, false
 	}
@@ -242,7 +252,7 @@ func (s *Service) loadOf(r *catalog.Broker) (balance.Load, bool) {
 }
 
 // load returns this broker's load. Traffic is the total since its start.
-func (s *Service) load() balance.Load {
+func (s *Service) load(onDisk bool) balance.Load {
 	b := s.broker
 	l := balance.Load{Node: b.Config.NodeID}
 	if usage, err := b.Store.DiskUsage(); err == nil {
@@ -251,11 +261,18 @@ func (s *Service) load() balance.Load {
 	for t := range b.Store.LocalTopics(b.Store.Catalog()).Stored {
 		holds := balance.TopicLoad{Topic: t.ID}
 		for i := range t.Partitions {
-			if at, code := b.Store.FollowStored(t.ID, int32(i)); code == wire.ErrNone {
-				holds.Partitions = append(holds.Partitions, balance.PartitionLoad{
-					Index: int32(i), Bytes: at.Log.View().Bytes, Traffic: at.Traffic.BytesIn.Load() + at.Traffic.BytesOut.Load(),
-				})
+			at, code := b.Store.FollowStored(t.ID, int32(i))
+			if code != wire.ErrNone {
+				continue
 			}
+			view := at.Log.View()
+			p := balance.PartitionLoad{
+				Index: int32(i), Bytes: view.Bytes, Traffic: at.Traffic.BytesIn.Load() + at.Traffic.BytesOut.Load(),
+			}
+			if onDisk {
+				p.Bytes = view.DiskBytes()
+			}
+			holds.Partitions = append(holds.Partitions, p)
 		}
 		if len(holds.Partitions) > 0 {
 			l.Topics = append(l.Topics, holds)

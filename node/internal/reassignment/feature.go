@@ -39,7 +39,7 @@ type Service struct {
 
 // Peer call numbers.
 const (
-	callLoad     = store.FirstCall + 4 // returns an encoded balance.Load
+	callLoad     = store.FirstCall + 4 // returns an encoded balance.Load; see requestLoad
 	callBalanced = store.FirstCall + 5 // balanceQuery to the controller; returns a BalanceStatus
 )
 
@@ -54,8 +54,8 @@ func New(b *core.Broker) *Service {
 			core.NewRoute(core.Needs(access.Cluster, access.Describe), s.listPartitionReassignments, 0, 0),
 		},
 		PeerCalls: []core.PeerCall{
-			{Number: callLoad, Serve: func(host.Instant, []byte) ([]byte, error) {
-				l := s.load()
+			{Number: callLoad, Serve: func(_ host.Instant, request []byte) ([]byte, error) {
+				l := s.load(len(request) > 0)
 				return l.Encode(), nil
 			}},
 			core.JSONCall(callBalanced, func(_ host.Instant, q *balanceQuery) adminapi.BalanceStatus { return s.status(q) }),

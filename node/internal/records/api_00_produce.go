@@ -122,7 +122,7 @@ type producedPartition struct {
 	maxTimestamp int64
 	// mirrored says that the topic is or was a mirror; see produce_forward.go.
 	mirrored bool
-	// overBudget is why the topic's namespace takes no new batches, or "".
+	// overBudget is why a budget or a low disk allows the partition no new batches, or "".
 	overBudget string
 	// conditional says that the batch must get the offset expected.
 	conditional bool
@@ -134,7 +134,8 @@ func (p *produceRun) begin(t *wire.ProduceRequestTopicProduceData) {
 	b := p.req.Broker
 	topic, ok := p.topic(t)
 	var settings config.Topic
-	refused := producedPartition{}
+	var space core.SpaceRefusal
+	refused, noSpace := producedPartition{}, ""
 	switch {
 	case p.acks < -1 || p.acks > 1:
 		refused.code = wire.ErrInvalidRequiredAcks
@@ -161,12 +162,18 @@ func (p *produceRun) begin(t *wire.ProduceRequestTopicProduceData) {
 		default:
 			refused.topic = topic
 		}
-		refused.overBudget = p.req.BudgetRefusal(p.image, topic.Name, p.request.TransactionalId).Message
+		space = p.req.SpaceRefusal(p.image, topic.Name, p.request.TransactionalId)
 	}
 	for i := range t.PartitionData {
 		d := &t.PartitionData[i]
 		part := refused
 		part.index = d.Index
+		if space.Refuses(d.Index) {
+			if noSpace == "" {
+				noSpace = space.Explain(p.req.Conceal).Message
+			}
+			part.overBudget = noSpace
+		}
 		if part.code == wire.ErrNone && d.MillraceExpect != 0 {
 			p.expect(&part, d.MillraceExpect)
 		}

@@ -129,6 +129,9 @@ func (p *produceRun) ofTheLog(code wire.ErrorCode) bool {
 // describe fills in the error of a partition.
 func (p *produceRun) describe(part *producedPartition, a *wire.ProduceResponsePartitionProduceResponse) {
 	a.ErrorCode = part.code
+	if part.code == wire.ErrKafkaStorageError && part.pending != nil && part.overBudget == "" {
+		part.message = p.req.WithFullDiskHolders(part.message, part.topic.Partitions[part.index].Replicas)
+	}
 	if part.message != "" {
 		a.ErrorMessage = &part.message
 	}

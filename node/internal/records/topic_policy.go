@@ -40,7 +40,7 @@ func (s *Service) segmentRoom(c *core.Request, q *adminapi.SegmentRoomRequest) (
 	image := c.LatestCatalog()
 	t, exists := image.Topic(q.Topic)
 	if !exists {
-		t = &catalog.Topic{}
+		t = &catalog.Topic{Name: q.Topic}
 	}
 	layers := s.broker.Layers(image)
 	topic := layers.Topic(t.Configs)
@@ -58,16 +58,20 @@ func (s *Service) segmentRoom(c *core.Request, q *adminapi.SegmentRoomRequest) (
 	if image.FullNamespaceOf(q.Topic) != nil { // each retention check rolls its segments
 		return &adminapi.SegmentRoom{}, nil
 	}
+	early, ageMs := s.broker.Store.Retention.EarlyRollOf(image, t), int64(0)
+	if active.Bytes > 0 {
+		ageMs = s.broker.Store.AgreedWall().UnixMilli() - active.FirstWall
+	}
+	if ageMs+copyTimeMs > early.AgeMs {
+		return &adminapi.SegmentRoom{}, nil
+	}
 	if tiering := topic.Tiering; tiering.Enabled && !tiering.CopyDisabled && !topic.Compact {
-		waitMs := layers.Int("remote.upload.max.wait.ms")
-		if active.Bytes > 0 {
-			waitMs -= s.broker.Store.AgreedWall().UnixMilli() - active.FirstWall
-		}
-		if rollsForUpload(tiering, waitMs) {
+		if rollsForUpload(tiering, layers.Int("remote.upload.max.wait.ms")-ageMs) {
 			return &adminapi.SegmentRoom{}, nil
 		}
 	}
 	bytes, maxTimestamp := roll.Room(active, q.Timestamp)
+	bytes = min(bytes, max(early.Bytes-active.Bytes, 0))
 	return &adminapi.SegmentRoom{Bytes: bytes, MaxTimestamp: maxTimestamp}, nil
 }
 

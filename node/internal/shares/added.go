@@ -7,7 +7,6 @@ import (
 	"millrace/internal/base/ordered"
 	"millrace/net/wire"
 	"millrace/node/catalog"
-	"millrace/node/config"
 	"millrace/node/host"
 	"millrace/node/internal/core"
 	"millrace/node/internal/share"
@@ -27,7 +26,7 @@ func (s *Service) reconciled(image *catalog.Image) {
 	if s.added.Used() {
 		return
 	}
-	if len(grown) > 0 || hasHold(image) {
+	if len(grown) > 0 || core.HasHold(image) {
 		s.added.Start("shares.added-partitions", s.followAddedPartitions)
 	}
 }
@@ -46,15 +45,6 @@ func grownTopics(before, after *catalog.Image) (grown []*catalog.Topic) {
 		}
 	})
 	return grown
-}
-
-func hasHold(image *catalog.Image) bool {
-	for _, r := range image.Resources.All {
-		if _, set := r.Configs.Get(config.ShareRetentionHold); set && r.Type == catalog.ResourceGroup {
-			return true
-		}
-	}
-	return false
 }
 
 func (s *Service) followAddedPartitions() {

@@ -15,8 +15,10 @@ import (
 	"millrace"
 	"millrace/cmd/millrace/internal/aclcmd"
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/cmd/millrace/internal/clustercmd"
 	"millrace/cmd/millrace/internal/configcmd"
 	"millrace/cmd/millrace/internal/namespacecmd"
+	"millrace/cmd/millrace/internal/queuecmd"
 	"millrace/cmd/millrace/internal/quotacmd"
 	"millrace/cmd/millrace/internal/recordcmd"
 	"millrace/cmd/millrace/internal/schemacmd"
@@ -92,6 +94,7 @@ func (c target) runIn(ctx context.Context, args ...string) result {
 	root := &cobra.Command{Use: "millrace"}
 	root.AddCommand(Command(s), ExportCommand(s), topiccmd.Command(s), configcmd.Command(s), aclcmd.Command(s), schemacmd.Command(s))
 	root.AddCommand(quotacmd.Command(s), usercmd.Command(s), namespacecmd.Command(s), recordcmd.ProduceCommand(s))
+	root.AddCommand(queuecmd.Command(s), clustercmd.Command(s))
 	s.ConfigureRoot(root)
 	code := s.Execute(ctx, root, append(append(args, "--brokers", c.address), c.flags...))
 	return result{c.t, code, out.String(), errs.String()}

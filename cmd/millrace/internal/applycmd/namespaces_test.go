@@ -1,10 +1,12 @@
 package applycmd
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"millrace/cmd/millrace/internal/cli"
+	"millrace/internal/api/adminapi"
 )
 
 const (
@@ -134,4 +136,57 @@ quotas:
 		team.run("namespace " + command).want(cli.ExitRefused)
 	}
 	c.run("namespace delete shop. --json").want(ok, `{"deleted":["shop."]}`)
+}
+
+func TestANestedPrefixSaysWhichLimitsItLifts(t *testing.T) {
+	t.Parallel()
+	c := open(t)
+	const lifts = "max-bytes 1500MB becomes none, max-partitions 4 becomes none, max-retention 3d becomes none"
+	c.apply("a", shopLimits).want(ok)
+	c.apply("b", "namespaces: {shop.eu.: {owner: eu}}", "--dry-run").want(cli.ExitDrift, "warning: ", lifts)
+	c.run("namespace set shop.eu. --owner eu --dry-run --json").want(ok, `"warnings":[`, lifts)
+	c.run("namespace set shop.eu. --owner eu").want(ok, "warning: namespace shop.eu. lifts limits", lifts)
+	c.run("namespace set shop.eu. --owner europe").want(ok, "!warning")
+	c.run("namespace set shop.us. --owner us --max-bytes 1GB --max-partitions 4 --max-retention 1d").want(ok, "!warning")
+}
+
+// await repeats a command until its output has a text.
+func (c target) await(line, text string) result {
+	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		r := c.run(line)
+		if strings.Contains(r.out+r.err, text) {
+			return r
+		}
+		if time.Since(began) > 2*time.Minute {
+			c.t.Fatalf("%s: got %s%s, want %q", line, r.out, r.err, text)
+		}
+	}
+}
+
+func TestCommandsNameTheHoldersThatTheUserMayDescribe(t *testing.T) {
+	t.Parallel()
+	c, sasl := guarded(t)
+	c.write("password", "shop-secret")
+	c.apply("a", `users: {shop: {password: {file: password}}}
+acls: [{principal: "User:shop", allow: all, resource: "shop.*"}]`, "--allow-lockout").want(ok)
+	team := c.as(sasl, "shop", "shop-secret")
+	c.run("topic create shop.jobs --partitions 1").want(ok)
+	c.run("queue create logs.indexer shop.jobs").want(ok)
+	c.run("produce shop.jobs one two three").want(ok)
+
+	const named, hidden = "share group logs.indexer holds back ", "a share group that you may not describe holds back "
+	const lower = "config alter topic shop.jobs --set retention.ms=1"
+	c.await(lower+" --dry-run", "3 records").want(ok, "holds keep 3 records", named, "!will delete")
+	team.run(lower+" --dry-run").want(ok, hidden, "!logs.indexer")
+	c.run(lower + " --yes").want(ok)
+	c.await("namespace usage", named).want(ok, named, " of topic shop.jobs")
+	team.run("namespace usage").want(ok, hidden, "!logs.indexer")
+	team.run("namespace usage --json").want(ok, `"holders":[{"topic":"shop.jobs","bytes":`, "!logs.indexer")
+
+	c.run("namespace set shop. --owner shop --max-bytes 1").want(ok, "refuses their producers; "+named)
+	c.await("cluster health", named).want(ok, "has used up its budget", named, "millrace group delete")
+	err := c.direct().Admin.CheckBudget(t.Context(), adminapi.BudgetRequest{Topic: "shop.jobs"})
+	if err == nil || !strings.Contains(err.Error(), named) {
+		t.Errorf("the reason for a producer: got %v, want %q", err, named)
+	}
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"maps"
 
 	"github.com/spf13/cobra"
 
@@ -119,6 +119,7 @@ func setCommand(s *cli.Session) *cobra.Command {
 		Short:      "Declare a namespace, or change its owner or limits",
 		Long: "Declare a namespace, or change its owner or limits. What you omit stays as it is, and the value " +
 			admin.NoLimit + " removes a limit. Existing topics that break a limit are listed, and keep working. " +
+			"Only the longest prefix applies to a topic, so it warns first if that lifts another namespace's limits. " +
 			"It needs ALTER on the cluster.",
 		Example: "  millrace namespace set shop. --owner shop-team --max-bytes 500GB\n" +
 			"  millrace namespace set shop. --max-bytes none",
@@ -130,17 +131,19 @@ func setCommand(s *cli.Session) *cobra.Command {
 				return cli.Usage(c, err)
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
-				n, err := present(ctx, k, args[0])
+				all, err := present(ctx, k)
 				if err != nil {
 					return err
 				}
+				n := all[args[0]]
+				n.Prefix = args[0]
 				if n.Owner == "" && o.owner == "" {
 					return cli.Usage(c, errors.New("a new namespace needs --owner"))
 				}
 				if err := o.overlay(c, &n); err != nil {
 					return cli.Usage(c, err)
 				}
-				return declare(ctx, s, k, n, o.dryRun)
+				return declare(ctx, s, k, all, n, o.dryRun)
 			})
 		},
 	}
@@ -153,26 +156,39 @@ func setCommand(s *cli.Session) *cobra.Command {
 	return c
 }
 
-// present returns the namespace with a prefix, which has no owner if it does not exist.
-func present(ctx context.Context, k admin.Client, prefix string) (adminapi.Namespace, error) {
+// present returns the namespaces by prefix.
+func present(ctx context.Context, k admin.Client) (map[string]adminapi.Namespace, error) {
 	list, err := k.Current().Namespaces(ctx)
 	if err != nil {
-		return adminapi.Namespace{}, err
+		return nil, err
 	}
-	i := slices.IndexFunc(list.Namespaces, func(n adminapi.NamespaceStatus) bool { return n.Namespace.Prefix == prefix })
-	if i < 0 {
-		return adminapi.Namespace{Prefix: prefix}, nil
+	all := map[string]adminapi.Namespace{}
+	for _, n := range list.Namespaces {
+		all[n.Namespace.Prefix] = n.Namespace
 	}
-	return list.Namespaces[i].Namespace, nil
+	return all, nil
 }
 
-func declare(ctx context.Context, s *cli.Session, k admin.Client, n adminapi.Namespace, dryRun bool) error {
-	warnings := k.BudgetWarnings(ctx, n)
+// declare sets the namespace n, after its warnings. before has the present ones.
+func declare(
+	ctx context.Context, s *cli.Session, k admin.Client, before map[string]adminapi.Namespace, n adminapi.Namespace,
+	dryRun bool,
+) error {
+	after := maps.Clone(before)
+	after[n.Prefix] = n
+	warnings := append(admin.LiftWarnings(before, after)[n.Prefix], k.BudgetWarnings(ctx, n)[n.Prefix]...)
+	for _, warning := range warnings {
+		s.Note("warning: %s", warning)
+	}
 	status, err := k.DeclareNamespace(ctx, n, dryRun)
 	if err != nil {
 		return err
 	}
-	return s.PrintWarned(map[string]any{"set": status, "dryRun": dryRun}, warnings[n.Prefix], func() error {
+	result := map[string]any{"set": status, "dryRun": dryRun}
+	if len(warnings) > 0 {
+		result["warnings"] = warnings
+	}
+	return s.Print(result, func() error {
 		done := "set"
 		if dryRun {
 			done = "would set"

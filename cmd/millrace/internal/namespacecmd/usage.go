@@ -22,8 +22,8 @@ func usageCommand(s *cli.Session) *cobra.Command {
 		SuggestFor: []string{"describe", "show", "status", "unused"},
 		Short:      "Show the size and last use of namespaces and topics, and your own quotas",
 		Long: "Show each namespace's size against its budget, each topic's size and the days (UTC) of its last write " +
-			"and last read, and your own quotas. Sizes include replicas. It shows the topics that you may " +
-			"describe, and their namespaces.\n\n" +
+			"and last read, the queues and tables that hold back its records, and your own quotas. Sizes include " +
+			"replicas. It shows the topics that you may describe, and their namespaces.\n\n" +
 			"The days are recorded while the cluster has a namespace. A topic's use before that is unknown, and " +
 			"--unused never counts that time.",
 		Example:     "  millrace namespace usage\n  millrace namespace usage shop. --unused 30d",
@@ -131,6 +131,12 @@ func printUsage(s *cli.Session, r *adminapi.NamespaceUsageReport) error {
 		if err := topicList.Print(s, r.Topics); err != nil {
 			return err
 		}
+	}
+	if len(r.Holders) > 0 {
+		fmt.Fprintln(s.Out, "\nbeyond retention, with replicas:")
+	}
+	for _, h := range r.Holders {
+		cli.Printf(s.Out, "  %s\n", h.String())
 	}
 	if len(r.Quotas) == 0 {
 		return nil

@@ -21,7 +21,7 @@ type namespaceRow struct {
 	Percent int64  `json:"-"`
 	Badge   badge  `json:"-"`
 	Limits  string `json:"-"`
-	// Remarks are about deleted topics and the limit on partitions.
+	// Remarks are about deleted topics, holds and the limit on partitions.
 	Remarks []string `json:"-"`
 }
 
@@ -36,6 +36,7 @@ type namespacesPage struct {
 	// MoreNamespaces counts those beyond shownNamespaces. JSON has them all.
 	MoreNamespaces int                 `json:"-"`
 	Topics         []topicUsageRow     `json:"topics"`
+	Holders        adminapi.Holders    `json:"holders,omitempty"`
 	List           *listing            `json:"list"`
 	Quotas         []adminapi.OwnQuota `json:"quotas"`
 	OwnQuotas      string              `json:"-"`
@@ -63,7 +64,7 @@ func showNamespaces(q *request, k admin.Client) (*page, error) {
 	if len(data.Namespaces) > shownNamespaces && !q.wantsJSON() {
 		data.Namespaces, data.MoreNamespaces = data.Namespaces[:shownNamespaces], len(data.Namespaces)-shownNamespaces
 	}
-	data.OwnQuotas = admin.DescribeOwnQuotas(r.Quotas)
+	data.OwnQuotas, data.Holders = admin.DescribeOwnQuotas(r.Quotas), r.Holders
 	p := &page{Template: "namespaces", Section: "Namespaces", Title: "Namespaces", Refresh: refreshSeconds, Data: data}
 	if prefix != "" {
 		p.Title, p.Crumbs = prefix, []anchor{{Label: "Namespaces", URL: link("namespaces")}}
@@ -128,6 +129,7 @@ func compareDays(a, b string) int {
 // namespaceRows returns the namespaces whose prefix or owner has each word of a search, the fullest first.
 func namespaceRows(r *adminapi.NamespaceUsageReport, search string) []namespaceRow {
 	rows, words := []namespaceRow{}, strings.Fields(strings.ToLower(search))
+	holders := admin.HoldersByNamespace(r)
 	for _, u := range r.Namespaces {
 		searched := strings.ToLower(u.Namespace.Prefix + " " + u.Namespace.Owner)
 		if slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(searched, word) }) {
@@ -144,6 +146,9 @@ func namespaceRows(r *adminapi.NamespaceUsageReport, search string) []namespaceR
 		}
 		if u.DeletedBytes > 0 {
 			row.Remarks = append(row.Remarks, byteSize(float64(u.DeletedBytes))+" in deleted topics, until purged")
+		}
+		if held := holders[u.Namespace.Prefix]; len(held) > 0 {
+			row.Remarks = append(row.Remarks, held.String())
 		}
 		for _, v := range u.Violations {
 			if v.Topic == "" {

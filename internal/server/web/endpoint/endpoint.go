@@ -71,9 +71,9 @@ type User interface {
 	// Throttled returns the number of seconds for which the user's quota is exceeded, or 0: for a GET request that of the clients from
 	// NewKafka, otherwise that of the client from Kafka. The handler responds 429 with Retry-After.
 	Throttled() int
-	// OverBudget returns why the budget of a topic's namespace refuses producers, or "". It is empty for a user who may
-	// not write to the topic anyway.
-	OverBudget(topic string) string
+	// LacksSpace returns why a budget or a disk refuses producers of a topic, or "", and whether it refuses all. It is
+	// empty for a user who may not write to the topic anyway.
+	LacksSpace(topic string) (why string, all bool)
 
 	// Allowed evaluates the ACLs without auditing. Use it to filter a response.
 	Allowed(to access.Operation, on access.Resource, name string) bool

@@ -130,13 +130,13 @@ func CheckQuota(u endpoint.User) error {
 	return nil
 }
 
-// budgetCode is the status of a write that a namespace's budget has refused. Unlike 503 it leaves no doubt that nothing
-// was written.
+// budgetCode is the status of a write that CheckBudget has refused. Unlike 503 it leaves no doubt that nothing was
+// written.
 const budgetCode = http.StatusInsufficientStorage
 
-// CheckBudget returns a 507 while the budget of a topic's namespace is used up.
+// CheckBudget returns a 507 while a budget or a low disk refuses all partitions of a topic.
 func CheckBudget(u endpoint.User, topic string) error {
-	if why := u.OverBudget(topic); why != "" {
+	if why, all := u.LacksSpace(topic); all {
 		return &Error{Code: budgetCode, Message: why}
 	}
 	return nil

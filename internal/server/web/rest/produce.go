@@ -117,7 +117,7 @@ func Produce(ctx context.Context, u endpoint.User, k *kgo.Client, records []*kgo
 		return slices.Repeat([]error{full}, len(records)), nil
 	}
 	errs, err := produceByName(ctx, k, records)
-	why := u.OverBudget(topic)
+	why, _ := u.LacksSpace(topic)
 	if why == "" {
 		return errs, err
 	}

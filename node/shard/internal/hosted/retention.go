@@ -154,8 +154,7 @@ func (s *Partitions) retentionStart(p *hostedPartition, limits partition.Retenti
 	}
 	for group, q := range s.queues.of(p.id).All {
 		if hold := s.o.RetentionHold(p.id, group); hold > 0 && q.Start < start {
-			bySize, _ := p.log.RetentionStart(partition.RetentionConfig{RetentionMs: -1, RetentionBytes: hold}, wall)
-			start = min(start, max(q.Start, bySize))
+			start = min(start, p.log.Retained().QueueStart(q.Start, hold, wall))
 			ok = start > p.log.View().LogStart
 		}
 	}
@@ -173,5 +172,5 @@ func (s *Partitions) holdForTable(p *hostedPartition, start, holdBytes int64) in
 	if spaceLow && start > p.log.View().LocalStart {
 		return start
 	}
-	return p.log.HeldStart(start, needed, holdBytes)
+	return p.log.Retained().TableStart(start, needed, holdBytes)
 }

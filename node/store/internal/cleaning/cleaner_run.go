@@ -55,6 +55,7 @@ func (c *Cleaner) clean(r *cleanRun, sharing int) {
 		Pace:    func(bytes int) bool { return c.pace(bytes, sharing) },
 		Install: func(step *partition.Compaction) error { return c.installStep(r, step, space) },
 	}
+	o.MergeMs = c.o.mergeMs(id.Topic)
 	place, held := r.shard.Held(id)
 	if run.Expired() && held && place.Stage == shard.Open {
 		o.Safe = min(c.o.keepTombstones(id, c.safeOffset(r.shard, id)), run.HeldFrom())

@@ -22,7 +22,7 @@ func (o *Options) compactionHolds(
 	for group, q := range in.Queues(id).All {
 		if bytes := o.RetentionHold(image, group, id.Topic); bytes > 0 {
 			holds = append(holds, partition.Hold{
-				From: q.Start, Bytes: bytes, Reason: "a share group has not finished its records",
+				Group: group, From: q.Start, Bytes: bytes, Reason: "a share group has not finished its records",
 			})
 		}
 	}

@@ -4,6 +4,11 @@
 //	log-cleaner      compacts partitions ([Cleaner])
 //	deletion-policy  confirms the configs before they delete anything ([Policies])
 //
+// # Retention
+//
+// Retention frees whole segments, so leaders close those of a namespace with a budget or a limit on retention early
+// (retention_budgets.go, decision 153). [Retention.Held] measures what the holds of queues and tables keep.
+//
 // # Compaction
 //
 // The cleaner compacts the dirtiest partition first, on each replica independently (see package partition). Before it

@@ -1,6 +1,7 @@
 package cleaning
 
 import (
+	"slices"
 	"time"
 
 	"millrace/node/host"
@@ -15,8 +16,8 @@ const expiryTimeout = 5 * time.Second
 type Retention struct {
 	o        *Options
 	policies *Policies
-	// requests makes the task run before its next periodic check, and wakes waiter.
-	requests *host.Queue[struct{}]
+	// requests wakes the task, whose waiter is waiter. An element is true if it must enforce retention now.
+	requests *host.Queue[bool]
 	waiter   host.Waiter
 	// holding is set if expired records may have been kept for tables. nextRelease belongs to ReleaseHolds.
 	holding     *host.Snapshot[bool]
@@ -28,7 +29,7 @@ func NewRetention(o *Options, policies *Policies) *Retention {
 	t := o.Host.Tasks
 	w := t.NewWaiter()
 	return &Retention{
-		o: o, policies: policies, requests: host.NewQueue[struct{}](t, 1, w), waiter: w,
+		o: o, policies: policies, requests: host.NewQueue[bool](t, 1, w), waiter: w,
 		holding: host.NewSnapshot(t, new(bool)),
 	}
 }
@@ -36,22 +37,47 @@ func NewRetention(o *Options, policies *Policies) *Retention {
 // Start starts the task.
 func (r *Retention) Start() { r.o.Tasks.StartWith("retention", r.waiter, r.run) }
 
-// run is the task that applies retention.ms and retention.bytes, periodically and on request.
+// run is the task that applies retention.ms and retention.bytes: periodically, on request, and every few seconds while
+// a namespace needs space.
 func (r *Retention) run(w host.Waiter) {
-	requested := func() bool {
+	var requested bool
+	woken := func() bool {
 		requests, _ := r.requests.Drain(nil)
+		requested = slices.Contains(requests, true)
 		return len(requests) > 0
 	}
-	for {
-		r.o.Tasks.Until(w, r.o.Host.Clock.Now().Add(r.o.RetentionEvery), requested)
+	clock := r.o.Host.Clock
+	for periodicAt := clock.Now().Add(r.o.RetentionEvery); ; {
+		until := periodicAt
+		if r.o.Node.PeekCatalog().Namespaces.Len() > 0 {
+			until = min(until, clock.Now().Add(namespaceCheckEvery))
+		}
+		r.o.Tasks.Until(w, until, woken)
 		if r.o.Tasks.StoppedOrFailed() || !r.o.Node.AwaitClock() {
 			return
 		}
-		r.o.Node.ExpireProducers()
-		r.rollFullNamespaces()
-		r.deleteExpired(shard.LogRetention, r.policies.await)
+		image, periodic := r.o.Node.PeekCatalog(), clock.Now() >= periodicAt
+		if periodic {
+			r.o.Node.ExpireProducers()
+		}
+		r.rollInNamespaces(image, periodic)
+		if periodic || requested || needsSpace(image) {
+			r.deleteExpired(shard.LogRetention, r.policies.await)
+		}
+		if periodic {
+			periodicAt = clock.Now().Add(r.o.RetentionEvery)
+		}
 	}
 }
+
+// RunSoon enforces retention ahead of the periodic check. Any task may call it.
+func (r *Retention) RunSoon() { r.requests.Post(true) }
+
+// CheckNamespaces is for a change of the namespaces, or of the verdicts on their budgets. Any task may call it.
+func (r *Retention) CheckNamespaces() { r.requests.Post(false) }
+
+// FreeDeleted removes the files of deleted records soon, which otherwise wait for the next regular checkpoint.
+func (r *Retention) FreeDeleted() { r.o.Node.RequestCheckpoint() }
 
 // EnforceLocal deletes the segments that are in the object store and past their local retention.
 func (r *Retention) EnforceLocal() { r.deleteExpired(shard.LocalRetention, r.policies.Confirm) }

@@ -44,7 +44,7 @@ func (r *Retention) ReleaseHolds() {
 	if now := r.o.Host.Clock.Now(); now >= r.nextRelease {
 		r.nextRelease = now.Add(diskspace.CheckEvery)
 		r.holding.Store(new(false))
-		r.requests.Post(struct{}{})
+		r.RunSoon()
 	}
 }
 
