@@ -11,7 +11,7 @@ import (
 type Watchers struct {
 	tasks   Tasks
 	mu      sync.Mutex
-	waiting []Waiter
+	waiting waiterSet
 	armed   []*Trigger
 	wakes   atomic.Uint64
 }
@@ -23,7 +23,7 @@ func NewWatchers(tasks Tasks) *Watchers { return &Watchers{tasks: tasks} }
 func (s *Watchers) Add(w Waiter) {
 	s.tasks.Yield()
 	s.mu.Lock()
-	s.waiting = append(s.waiting, w)
+	s.waiting.add(w)
 	s.mu.Unlock()
 }
 
@@ -31,25 +31,17 @@ func (s *Watchers) Add(w Waiter) {
 func (s *Watchers) Remove(w Waiter) {
 	s.tasks.Yield()
 	s.mu.Lock()
-	for i, have := range s.waiting {
-		if have == w {
-			last := len(s.waiting) - 1
-			copy(s.waiting[i:], s.waiting[i+1:])
-			s.waiting[last] = nil
-			s.waiting = s.waiting[:last]
-			break
-		}
-	}
+	s.waiting.remove(w)
 	s.mu.Unlock()
 }
 
-// Wake fires the armed triggers, and wakes all waiters in the order in which they were added. The waiters remain in the
-// set. It yields only after firing, so that invariant checks see a change and its triggers together.
+// Wake fires the armed triggers, and wakes all waiters in an order that depends only on the earlier calls. The waiters
+// remain in the set. It yields only after firing, so that invariant checks see a change and its triggers together.
 func (s *Watchers) Wake() {
 	var few [8]Waiter
 	s.wakes.Add(1)
 	s.mu.Lock()
-	waiting := s.fire(append(few[:0], s.waiting...))
+	waiting := s.fire(append(few[:0], s.waiting.list...))
 	s.mu.Unlock()
 	s.tasks.Yield()
 	for _, w := range waiting {
