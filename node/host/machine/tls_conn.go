@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -17,6 +18,8 @@ import (
 type tlsConn struct {
 	*conn
 	tls *tls.Conn
+	// socket is below tls, unless the connection was adopted with its TLS. It is then unused.
+	socket *tlsSocket
 	// gather holds short parts that leave together; of the task that sends.
 	gather []byte
 	// identify says who shows a certificate.
@@ -28,12 +31,14 @@ type tlsConn struct {
 
 func (t *transport) newTLS(c host.Conn, identify func(*x509.Certificate) string, wrap func(net.Conn) *tls.Conn) *tlsConn {
 	plain := c.(*conn)
-	return &tlsConn{conn: plain, identify: identify, buffers: t.buffers, tls: wrap(plain.c)}
+	socket := &tlsSocket{Conn: plain.c}
+	return &tlsConn{conn: plain, identify: identify, buffers: t.buffers, tls: wrap(socket), socket: socket}
 }
 
 // Read takes the end of the connection for the end of the stream, without TLS's own farewell: see Close. What is read
 // here knows its own length.
 func (c *tlsConn) Read(p []byte) (int, error) {
+	c.socket.expected.Store(int64(len(p)))
 	n, err := c.tls.Read(p)
 	if n > 0 && c.pending != nil {
 		c.pending.Store(0)
@@ -48,6 +53,21 @@ func (c *tlsConn) Read(p []byte) (int, error) {
 const gatherUpTo = 16 << 10
 
 func (c *tlsConn) Send(parts ...host.Part) (int64, error) {
+	var size int64
+	for i := range parts {
+		size += parts[i].Size()
+	}
+	// The handshake must not be collected, since it waits for the peer's responses.
+	if size <= gatherUpTo || c.tls.Handshake() != nil {
+		return c.encrypt(parts)
+	}
+	c.socket.collect()
+	sent, err := c.encrypt(parts)
+	return sent, cmp.Or(err, translateNet(c.socket.endCollecting()))
+}
+
+// encrypt passes parts to TLS, short ones together.
+func (c *tlsConn) encrypt(parts []host.Part) (int64, error) {
 	var sent int64
 	c.gather = c.gather[:0]
 	write := func(b []byte) error {
