@@ -153,15 +153,13 @@ func syncAll(d *disk) error {
 	files, dirs := slices.Collect(maps.Keys(c.files)), c.dirs
 	c.dirs = nil
 	c.mu.Unlock()
-	for _, f := range files {
-		_ = f.writeBackIfDirty() // fail returns the error below
-	}
+	writeBackAll(files)
 	if !c.inheritedDurable.Load() {
 		c.fail(d.writeBackTree(d.root, map[string]bool{}))
 		c.inheritedDurable.Store(true)
 		dirs = nil
 	}
-	for dir := range dirs {
+	for dir := range dirs { // one at a time, because each may need a spare file descriptor
 		c.fail(d.writeBackName(dir, true))
 	}
 	if done := c.writeBacks.Load(); done > c.flushed {
@@ -169,6 +167,24 @@ func syncAll(d *disk) error {
 		c.flushed = done
 	}
 	return c.fail(nil)
+}
+
+// concurrentWriteBacks is how many files are synced at once. Syncs that overlap share a commit of the
+// file system's journal, and a flush of the drive.
+const concurrentWriteBacks = 16
+
+// writeBackAll writes back the dirty ones of some files, and records any error for SyncAll.
+func writeBackAll(files []*file) {
+	var next atomic.Int64
+	var workers sync.WaitGroup
+	for range min(len(files), concurrentWriteBacks) {
+		workers.Go(func() {
+			for i := next.Add(1); i <= int64(len(files)); i = next.Add(1) {
+				_ = files[i-1].writeBackIfDirty()
+			}
+		})
+	}
+	workers.Wait()
 }
 
 // writeBackName ignores a name that is gone: its removal is a change of its directory.
