@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"fmt"
 	"os"
 	"path"
 	"slices"
@@ -19,7 +20,7 @@ func memoryLimit(read func(name string) ([]byte, error)) int64 {
 		lowest = total << 10
 	}
 	var limit int64
-	for _, g := range cgroups(read) {
+	for _, g := range cgroups(read, "memory") {
 		if n, ok := g.limit(read); ok && n < lowest {
 			lowest, limit = n, n
 		}
@@ -27,23 +28,51 @@ func memoryLimit(read func(name string) ([]byte, error)) int64 {
 	return limit
 }
 
-// cgroup is a directory of the memory controller.
+// CPULimit returns the lowest CPU quota of this process's cgroup and its parents, in cores, or 0 if there is none. The
+// Go runtime rounds it up, to at least two.
+func CPULimit() float64 { return cpuLimit(os.ReadFile) }
+
+func cpuLimit(read func(name string) ([]byte, error)) (lowest float64) {
+	for _, g := range cgroups(read, "cpu") {
+		if cores := g.quota(read); cores > 0 && (lowest == 0 || cores < lowest) {
+			lowest = cores
+		}
+	}
+	return lowest
+}
+
+// quota returns the cores that the cgroup may use, or 0 without a limit.
+func (g cgroup) quota(read func(name string) ([]byte, error)) float64 {
+	var quota, period int64
+	if g.v1 {
+		quota, _ = g.number(read, "cpu.cfs_quota_us")
+		period, _ = g.number(read, "cpu.cfs_period_us")
+	} else if text, err := read(path.Join(g.dir, "cpu.max")); err == nil {
+		_, _ = fmt.Sscan(string(text), &quota, &period) // it fails for the quota "max"
+	}
+	if quota <= 0 || period <= 0 {
+		return 0
+	}
+	return float64(quota) / float64(period)
+}
+
+// cgroup is a directory of a controller.
 type cgroup struct {
 	dir string
 	v1  bool
 }
 
-// cgroups lists the memory cgroups of this process with all their parents. In a container the name may be that on the host, while
-// the cgroup itself is mounted as the root: directories that do not exist have no limit.
-func cgroups(read func(name string) ([]byte, error)) []cgroup {
+// cgroups lists this process's cgroups of a controller with all their parents. In a container the name may be that on
+// the host, while the cgroup itself is mounted as the root: directories that do not exist have no limit.
+func cgroups(read func(name string) ([]byte, error), controller string) []cgroup {
 	var all []cgroup
 	groups, _ := read("/proc/self/cgroup") //nolint:errcheck // a kernel without cgroups has no limits
 	for line := range strings.Lines(string(groups)) {
 		number, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
 		controllers, group, _ := strings.Cut(rest, ":")
-		mount, v1 := "/sys/fs/cgroup", slices.Contains(strings.Split(controllers, ","), "memory")
+		mount, v1 := "/sys/fs/cgroup", slices.Contains(strings.Split(controllers, ","), controller)
 		if v1 {
-			mount = path.Join(mount, "memory")
+			mount = path.Join(mount, controller)
 		} else if number != "0" || controllers != "" {
 			continue
 		}

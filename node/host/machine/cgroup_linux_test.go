@@ -40,3 +40,31 @@ func TestMemoryLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestCPULimit(t *testing.T) {
+	const v2, v1, groups = "/sys/fs/cgroup/", "/sys/fs/cgroup/cpu/", "/proc/self/cgroup"
+	for name, c := range map[string]struct {
+		files map[string]string
+		want  float64
+	}{
+		"no cgroups": {nil, 0},
+		"no limit":   {map[string]string{groups: "0::/a\n", v2 + "a/cpu.max": "max 100000\n"}, 0},
+		"parent": {map[string]string{
+			groups: "0::/a/b\n", v2 + "a/b/cpu.max": "250000 100000\n", v2 + "a/cpu.max": "75000 50000\n",
+		}, 1.5},
+		"v1": {map[string]string{
+			groups: "3:cpu,cpuacct:/a\n", v1 + "a/cpu.cfs_quota_us": "100000\n", v1 + "a/cpu.cfs_period_us": "100000\n",
+			v1 + "cpu.cfs_quota_us": "-1\n", v1 + "cpu.cfs_period_us": "100000\n",
+		}, 1},
+	} {
+		got := cpuLimit(func(name string) ([]byte, error) {
+			if text, ok := c.files[name]; ok {
+				return []byte(text), nil
+			}
+			return nil, os.ErrNotExist
+		})
+		if got != c.want {
+			t.Errorf("%s: got a limit of %v cores, want %v", name, got, c.want)
+		}
+	}
+}

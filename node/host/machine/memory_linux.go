@@ -45,7 +45,7 @@ func memoryOf(read func(name string) ([]byte, error)) (memory, bool) {
 	}
 	m := memory{total << 10, free << 10}
 	machine := m.total
-	for _, g := range cgroups(read) {
+	for _, g := range cgroups(read, "memory") {
 		if limit, ok := g.limit(read); ok && limit < machine {
 			if used, ok := g.used(read); ok {
 				m.total, m.free = min(m.total, limit), min(m.free, max(0, limit-used))

@@ -21,10 +21,11 @@ import (
 
 // startFaults runs a test cluster and its fault API until ctx ends.
 func startFaults(ctx context.Context, s *cli.Session, o options) error {
-	log, err := logger(s, o.logLevel)
+	log, drain, err := logger(s, o.logLevel)
 	if err != nil {
 		return err
 	}
+	defer drain()
 	t, err := o.testSetup()
 	if err != nil {
 		return cli.UsageError{Err: err, Command: "millrace start"}

@@ -1,12 +1,14 @@
 package startcmd
 
 import (
+	"cmp"
 	"os"
 	"runtime"
 	"runtime/metrics"
 	"time"
 
 	"millrace/cmd/millrace/internal/rusage"
+	"millrace/node/host/machine"
 )
 
 // A lightly loaded broker runs with GOMAXPROCS=1. A request wakes half a dozen tasks in sequence, each for a few microseconds.
@@ -59,7 +61,9 @@ func (l sample) delayed() bool { return l.slow*slowOneIn > l.woken }
 
 // processors decides how many of them the broker uses.
 type processors struct {
-	cores   int // of the machine or container
+	cores int // of the machine or container
+	// quota is the container's CPU limit in cores, which may be less, or 0 without one.
+	quota   float64
 	one     bool
 	quiet   int // consecutive quiet samples
 	backoff int // quiet samples required after one processor proved too few
@@ -109,7 +113,8 @@ func (p *processors) next(l sample) bool {
 func (p *processors) choose(l sample) int {
 	one := p.next(l)
 	l.written = p.written
-	spare := p.spare.next(l, p.cores)
+	usable := float64(p.cores)
+	spare := p.spare.next(l, min(usable, cmp.Or(p.quota, usable)))
 	if one {
 		return 1
 	}
@@ -143,7 +148,7 @@ func adaptProcessors(stop <-chan struct{}) {
 	if os.Getenv("GOMAXPROCS") != "" || all == 1 || rusage.CPUTime() == 0 {
 		return
 	}
-	p := processors{cores: all}
+	p := processors{cores: all, quota: machine.CPULimit()}
 	waits := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
 	began, used, written := time.Now(), rusage.CPUTime(), rusage.BytesWritten()
 	woken, slow, waited := countWaits(waits)

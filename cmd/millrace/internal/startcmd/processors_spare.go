@@ -22,9 +22,9 @@ type spareRule struct {
 }
 
 // next takes a sample with the mean of the written bytes, and returns the number of spare processors until the next.
-func (r *spareRule) next(l sample, cores int) int {
+func (r *spareRule) next(l sample, cores float64) int {
 	r.pause = max(r.pause-1, 0)
-	if l.used >= busyShare*float64(cores) {
+	if l.used >= busyShare*cores {
 		r.pause = busySamples
 	}
 	// The lower threshold for keeping them avoids frequent changes, each of which pauses all tasks.

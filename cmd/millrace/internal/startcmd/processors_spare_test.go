@@ -28,3 +28,19 @@ func TestOnlyHeavyWritesBesideIdleCoresGetSpareProcessors(t *testing.T) {
 		}
 	}
 }
+
+// Go gives a process with a CPU limit of 1 or 1.5 two processors, so the limit itself must decide whether it is busy.
+func TestSmallCPULimitsGetNoSpareProcessorsWhenBusy(t *testing.T) {
+	for _, c := range []struct {
+		quota, used float64
+		cores, want int
+	}{{1, 0.9, 2, 2}, {1.5, 1.4, 2, 2}, {2.5, 2.3, 3, 3}, {1.5, 0.8, 2, 2 + spareProcessors}, {8, 1.9, 2, 2}} {
+		p, got := processors{cores: c.cores, quota: c.quota}, 0
+		for range 20 {
+			got = p.choose(sample{used: c.used, written: 300e6})
+		}
+		if got != c.want {
+			t.Errorf("%v of %v cores in use: got %d processors, want %d", c.used, c.quota, got, c.want)
+		}
+	}
+}

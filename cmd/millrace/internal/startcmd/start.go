@@ -171,10 +171,11 @@ func start(ctx context.Context, s *cli.Session, o options) error {
 	// Buffers are large, few and pooled; the heap is small beside them. Collecting at twice the small heap would run the
 	// collector all the time under load.
 	debug.SetGCPercent(200)
-	log, err := logger(s, o.logLevel)
+	log, drain, err := logger(s, o.logLevel)
 	if err != nil {
 		return err
 	}
+	defer drain()
 	setups, err := o.setups()
 	if err != nil {
 		return err
@@ -247,16 +248,20 @@ func serve(ctx context.Context, s *cli.Session, nodes []*startedNode) error {
 	return nil
 }
 
-func logger(s *cli.Session, level string) (*slog.Logger, error) {
+// logger returns the log of the brokers, and a function that waits for its lines before the process exits.
+func logger(s *cli.Session, level string) (log *slog.Logger, drain func(), _ error) {
 	var l slog.Level
 	if err := l.UnmarshalText([]byte(level)); err != nil {
-		return nil, cli.UsageError{Err: fmt.Errorf("--log-level %s: not one of debug, info, warn, error", level), Command: "millrace start"}
+		err = fmt.Errorf("--log-level %s: not one of debug, info, warn, error", level)
+		return nil, nil, cli.UsageError{Err: err, Command: "millrace start"}
 	}
-	o := &slog.HandlerOptions{Level: l}
+	o, w := &slog.HandlerOptions{Level: l}, &logWriter{out: s.Err}
+	log = slog.New(slog.NewTextHandler(w, o))
 	if s.JSON {
-		return slog.New(slog.NewJSONHandler(s.Err, o)), nil
+		log = slog.New(slog.NewJSONHandler(w, o))
 	}
-	return slog.New(slog.NewTextHandler(s.Err, o)), nil
+	w.reportDropped = func(lines int) { log.Warn("dropped log lines while the log was blocked", "lines", lines) }
+	return log, w.drain, nil
 }
 
 // releaseIdleMemory gives the memory of the buffer pool back to the system when the broker has been idle for a while.
