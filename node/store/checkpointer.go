@@ -25,9 +25,12 @@ const (
 	coalesceInterval = 400 * time.Millisecond
 	// erasureSteps limits the calls of wal.Log.Erase in limits.ErasureTime. They are half a minute apart.
 	erasureSteps = 40
-	// A checkpoint costs about three disk operations per changed partition. On a saturated disk, the distance between
-	// checkpoints grows by CheckpointBytes for every partitionsPerStep of them, up to a quarter of the WAL's limit.
-	partitionsPerStep = 250
+	// A checkpoint costs about three disk operations per changed partition. So the distance between checkpoints grows
+	// by CheckpointBytes for every partitionsPerStep of them, up to a quarter of the WAL's limit. A restart replays
+	// that much, so it grows twice as fast only while the disk is saturated.
+	partitionsPerStep = 500
+	// Fewer than minSpacedPartitions make a checkpoint cheap enough.
+	minSpacedPartitions = 128
 )
 
 // checkpointer takes all checkpoints of a node, in a task of its own.
@@ -74,7 +77,7 @@ func (c *checkpointer) wrote(n int) {
 }
 
 // threshold returns the number of WAL bytes after which a checkpoint is due. It is lower on a nearly full disk, to keep
-// the WAL small, and higher for many partitions on a saturated disk.
+// the WAL small, and higher for many partitions.
 func (c *checkpointer) threshold() int64 {
 	bytes := cmp.Or(c.o.CheckpointBytes, datadir.DefaultLogBytes/checkpointsPerLog)
 	if !c.space.Current.Load().Produce {
@@ -84,8 +87,11 @@ func (c *checkpointer) threshold() int64 {
 		return max(bytes, c.wal.Pressure().Limit*3/8) // a long WAL costs the saturated volume nothing
 	}
 	changed := c.space.Partitions.FirstWrites() - c.firstWrites.Peek()
-	if steps := changed / partitionsPerStep; steps > 0 && c.space.Partitions.Saturated() {
-		return max(bytes, min((1+steps)*bytes, c.wal.Pressure().Limit/4))
+	if c.space.Partitions.Saturated() {
+		changed *= 2
+	}
+	if changed >= minSpacedPartitions {
+		return max(bytes, min(bytes+bytes*changed/partitionsPerStep, c.wal.Pressure().Limit/4))
 	}
 	return bytes
 }
