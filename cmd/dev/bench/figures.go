@@ -28,6 +28,10 @@ var figureRuns = []struct {
 	{runPair, figuresPair + ",commit-1,keyed-zstd,recompress-zstd,java12,small,p64k,p1k12,c1k,monitor-1000"},
 	{runPair, figuresPair + ",tiny,java12,rd12,c1k --cluster"},
 	{runPair, figuresRounds + " --synced --stored 0 --loads tiny,small,p1k12"},
+	{runPair, figuresRounds + " --stored 0 --loads smallwide,pwide,cwide"},
+	{runPair, figuresRounds + " --loads pwide,cwide --cluster"},
+	{runPair, figuresRounds + " --loads pwide,cwide --tls"},
+	{runVolumesAsRoot, "--against kafka --volumes 1 --warm-up 1m --loads librdkafka-keyed:3:1000"},
 	{runFailover, "--times 3 --how kill --broker kafka"},
 	{runFailover, "--times 3 --how kill"},
 	{runReplace, "--broker kafka"},
@@ -46,6 +50,15 @@ func runFigures(ctx context.Context, args []string) (failures error) {
 		fmt.Println()
 	}
 	return failures
+}
+
+// runVolumesAsRoot is runVolumes, which needs loop devices and cgroups. Other users get the remaining figures.
+func runVolumesAsRoot(ctx context.Context, args []string) error {
+	if os.Geteuid() != 0 {
+		fmt.Println("The limited volume is not measured: that needs root.")
+		return nil
+	}
+	return runVolumes(ctx, args)
 }
 
 func requireIdleMachine(ctx context.Context) error {

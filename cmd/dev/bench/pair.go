@@ -52,7 +52,8 @@ func runPair(ctx context.Context, args []string) error {
 	a := flags.String("a", "kafka", "first broker: kafka, or a command line with {data} and {listen}")
 	b := flags.String("b", "", "second broker (default build/millrace)")
 	cluster := flags.Bool("cluster", false, "three brokers each and three replicas of everything; CPU time is that of all three")
-	overTLS := flags.Bool("tls", false, "clients use TLS; loads are p1k, p1k12, c1k, new (connections) and again (resumed sessions)")
+	overTLS := flags.Bool("tls", false,
+		"clients use TLS; loads are p1k, p1k12, c1k, pwide, cwide, new (connections) and again (resumed sessions)")
 	synced := flags.Bool("synced", false, "Kafka syncs each write before it acknowledges, as Millrace does")
 	rounds := flags.Int("rounds", 5, "measured rounds, after the warm-up")
 	maxWarmUps := flags.Int("max-warm-ups", 150, "fail if a load still gets faster on Kafka after this many rounds")

@@ -99,7 +99,7 @@ func (p *pair) newRunner(ctx context.Context, s *side, pl pairLoad) (r runner, e
 	l.duration = time.Duration(float64(l.duration) * p.scale)
 	s.aim(&l)
 	if p.tls != nil {
-		l.tls, l.caFile, l.brokers = p.tls.trust, p.tls.caFile, []string{s.nodes()[0].Secure}
+		p.tls.aim(&l, s.nodes())
 	}
 	r = runner{side: s, load: l, keepsTopic: l.kind == "service" || l.kind == "consume"}
 	switch l.kind {

@@ -94,7 +94,7 @@ func (r *regressionRun) compareAll(ctx context.Context, loads []regressionLoad) 
 	fmt.Println("| load | unit | against | there | here | gain | 95 % interval | verdict |")
 	fmt.Println("|---|---|---|---:|---:|---:|---:|---|")
 	for _, l := range loads {
-		if l.needsRoot && os.Geteuid() != 0 {
+		if l.needs == needsRoot && os.Geteuid() != 0 {
 			fmt.Printf("| %s | | | | | | | not measured: needs root |\n", l.name)
 			continue
 		}
@@ -126,7 +126,8 @@ func (r *regressionRun) inTurns(ctx context.Context, l regressionLoad) ([][]floa
 			i := (round + turn) % len(r.binaries)
 			syncDisks()
 			var figure float64
-			err := testbedOptions{r.binaries[i], r.parent}.with(ctx, l.nodes, func(t *testbed) (err error) {
+			options := testbedOptions{binary: r.binaries[i], parent: r.parent, tls: l.needs == needsTLS}
+			err := options.with(ctx, l.nodes, func(t *testbed) (err error) {
 				figure, err = l.measure(ctx, t, r.duration)
 				return err
 			})

@@ -37,23 +37,41 @@ type regressionLoad struct {
 	name, unit string
 	nodes      int
 	measure    measurement
-	needsRoot  bool
+	needs      requirement
 }
 
+// requirement is what a regressionLoad needs beyond brokers at their defaults.
+type requirement uint8
+
+const (
+	needsNothing requirement = iota
+	needsRoot
+	needsTLS
+)
+
 var regressionLoads = []regressionLoad{
-	{"12-producers", megabytesPerSecond, 1, requestLoad{records: 15, producers: 12, partitions: 12}.throughput, false},
-	{"48-producers", megabytesPerSecond, 1, requestLoad{records: 15, producers: 48, partitions: 12}.throughput, false},
-	{"192-producers", megabytesPerSecond, 1, requestLoad{records: 15, producers: 192, partitions: 12}.throughput, false},
-	{"tiny-batches", megabytesPerSecond, 1, requestLoad{records: 1, producers: 200, partitions: 100}.throughput, false},
-	{"large-batches", megabytesPerSecond, 1, requestLoad{records: 512, producers: 6, partitions: 12}.throughput, false},
-	{"three-replicas", megabytesPerSecond, 3, requestLoad{records: 15, producers: 48, partitions: 12}.throughput, false},
-	{"cloud-volume", megabytesPerSecond, 1, requestLoad{records: 15, producers: 12, partitions: 12}.inCloud, true},
-	{"cloud-1000", megabytesPerSecond, 1, requestLoad{records: 4, producers: 50, partitions: 1000}.inCloud, true},
-	{"cloud-java", megabytesPerSecond, 1, clientShapes["java"].times(3, 12).inCloud, true},
-	{"late-consumers", megabytesPerSecond, 1, catchUpBesideWrites, false},
-	{"light-load", milliseconds, 3, lightLatency, false},
-	{"moderate-load", cpuMicroseconds, 3, moderateLoad(cpuPerRequest), false},
-	{"moderate-load-p99", tailMilliseconds, 3, moderateLoad(func(r result) float64 { return r.AckP99 }), false},
+	{"12-producers", megabytesPerSecond, 1, raw(15, 12, 12).throughput, needsNothing},
+	{"48-producers", megabytesPerSecond, 1, raw(15, 48, 12).throughput, needsNothing},
+	{"192-producers", megabytesPerSecond, 1, raw(15, 192, 12).throughput, needsNothing},
+	{"tiny-batches", megabytesPerSecond, 1, raw(1, 200, 100).throughput, needsNothing},
+	{"large-batches", megabytesPerSecond, 1, raw(512, 6, 12).throughput, needsNothing},
+	{"three-replicas", megabytesPerSecond, 3, raw(15, 48, 12).throughput, needsNothing},
+	{"cloud-volume", megabytesPerSecond, 1, raw(15, 12, 12).inCloud, needsRoot},
+	{"cloud-1000", megabytesPerSecond, 1, raw(4, 50, 1000).inCloud, needsRoot},
+	{"cloud-java", megabytesPerSecond, 1, clientShapes["java"].times(3, 12).inCloud, needsRoot},
+	{"width", megabytesPerSecond, 1, raw(15, 12, widePartitions).throughput, needsNothing},
+	{"width-large", megabytesPerSecond, 1, raw(70, 12, widePartitions).throughput, needsNothing},
+	{"width-followed", megabytesPerSecond, 1, raw(15, 12, widePartitions).followed().throughput, needsNothing},
+	{"width-replicas", megabytesPerSecond, 3, wideProduce, needsNothing},
+	{"width-replicas-read", megabytesPerSecond, 3, wideConsume, needsNothing},
+	{"width-tls", megabytesPerSecond, 1, wideProduce, needsTLS},
+	{"width-tls-read", megabytesPerSecond, 1, wideConsume, needsTLS},
+	{"width-cloud", megabytesPerSecond, 1, wideKeyed.inCloud, needsRoot},
+	{"width-cloud-followed", megabytesPerSecond, 1, wideKeyed.followed().inCloud, needsRoot},
+	{"late-consumers", megabytesPerSecond, 1, catchUpBesideWrites, needsNothing},
+	{"light-load", milliseconds, 3, lightLatency, needsNothing},
+	{"moderate-load", cpuMicroseconds, 3, moderateLoad(cpuPerRequest), needsNothing},
+	{"moderate-load-p99", tailMilliseconds, 3, moderateLoad(func(r result) float64 { return r.AckP99 }), needsNothing},
 	serviceRegression("sync-1", operationsPerSecond, 1),
 	serviceRegression("sync-50", operationsPerSecond, 1),
 	serviceRegression("sync-50", operationsPerSecond, 3),
@@ -65,6 +83,11 @@ var regressionLoads = []regressionLoad{
 	serviceRegression("wide-10", cpuMicroseconds, 1),
 	serviceRegression("wide-5000", cpuMicroseconds, 1),
 	serviceRegression("monitor-1000", cpuMicroseconds, 1),
+}
+
+// raw returns a load of raw producers whose batches have so many records of 1 KiB.
+func raw(records, producers, partitions int) requestLoad {
+	return requestLoad{records: records, producers: producers, partitions: partitions}
 }
 
 // serviceRegression measures one of serviceLoads. The unit is CPU time if the clients limit the rate.
@@ -91,7 +114,7 @@ func serviceRegression(name, unit string, nodes int) regressionLoad {
 			return r.CPUMicrosPerOperation, err
 		}
 		return r.OperationsPerSecond, err
-	}, false}
+	}, needsNothing}
 }
 
 func (rl requestLoad) throughput(ctx context.Context, t *testbed, duration time.Duration) (float64, error) {
@@ -115,7 +138,7 @@ func (rl requestLoad) throughputOfRunning(ctx context.Context, t *testbed, durat
 func (rl requestLoad) prepare(ctx context.Context, t *testbed) (load, error) {
 	l := t.load("requests", "requests"+rl.name, rl.partitions)
 	l.each, l.clients, l.rate = rl.records, rl.producers, 0
-	l.batches, l.keyed = rl.batches, rl.keyed
+	l.batches, l.keyed, l.groups = rl.batches, rl.keyed, rl.groups
 	if err := l.createTopic(ctx, l.topic); err != nil {
 		return l, err
 	}

@@ -21,9 +21,9 @@ type requestLoad struct {
 	// records is the number in a batch; 0 runs the Java producer at its defaults.
 	records, producers, partitions int
 	limited                        bool
-	// batches and keyed are those of load.
-	batches int
-	keyed   bool
+	// batches, groups and keyed are those of load.
+	batches, groups int
+	keyed           bool
 	// perfTest makes `bench volumes` measure with the real Java producer, after raw producers have warmed up.
 	perfTest bool
 }

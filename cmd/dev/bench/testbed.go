@@ -20,7 +20,11 @@ import (
 const testbedDiskBytes = 20 << 30
 
 // testbedOptions are the flags of the loads that need root.
-type testbedOptions struct{ binary, parent string }
+type testbedOptions struct {
+	binary, parent string
+	// tls makes the loads on Millrace use TLS.
+	tls bool
+}
 
 func (o *testbedOptions) register(flags *flag.FlagSet) {
 	flags.StringVar(&o.binary, "binary", "build/millrace", "the broker's binary")
@@ -34,6 +38,8 @@ type testbed struct {
 	// metricsURLs has one entry for each broker of Millrace.
 	metricsURLs []string
 	cleanups    []func() error
+	// certificates is nil unless the loads use TLS.
+	certificates *certificates
 }
 
 // with calls measure with brokers that are not started yet, and then removes everything.
@@ -55,10 +61,21 @@ func (o testbedOptions) withBrokers(
 			err = errors.Join(err, cleanup())
 		}
 	}()
+	if o.tls {
+		if t.certificates, err = makeCertificates(t.dir); err != nil {
+			return err
+		}
+		what = t.certificates.line(what)
+	}
 	if t.Cluster, err = broker.ChooseCluster(ctx, what, t.dir, nodes, nil, kafkaConfig...); err != nil {
 		return err
 	}
 	defer t.Kill()
+	if o.tls {
+		if err := t.certificates.secure(t.Nodes); err != nil {
+			return err
+		}
+	}
 	if err = measure(t); err != nil && ctx.Err() == nil {
 		for _, b := range t.Nodes {
 			if tail := b.LogTail(); tail != "" {
@@ -110,6 +127,9 @@ func (t *testbed) load(kind, topic string, partitions int) load {
 	l := defaults(kind)
 	l.brokers, l.pids, l.replicas = t.Brokers(), t.Pids(), len(t.Nodes)
 	l.topic, l.partitions = topic, partitions
+	if t.certificates != nil {
+		t.certificates.aim(&l, t.Nodes)
+	}
 	return l
 }
 

@@ -24,6 +24,8 @@ var encrypted = []pairLoad{
 	{"p1k", "produce 1 KiB, 1 partition, TLS", 50_000, func(l *load) { l.records = 600_000 }},
 	{"p1k12", "produce 1 KiB, 12 partitions, TLS", 50_000, func(l *load) { l.records, l.partitions = 600_000, 12 }},
 	{"c1k", "consume 1 KiB, 1 partition, TLS", 0, func(l *load) { l.kind, l.records = "consume", 600_000 }},
+	{"pwide", "produce 1 KiB, 16 KiB batches, 1,000 partitions, TLS", 20_000, wideBatches},
+	{"cwide", "consume 1 KiB, 1,000 partitions, TLS", 0, wideRead},
 	{"new", "new connections, TLS", 0, func(l *load) { l.kind, l.clients, l.duration = "connect", 8, 5*time.Second }},
 	{"again", "new connections that go on with a session, TLS", 0, func(l *load) {
 		l.kind, l.clients, l.duration, l.resume = "connect", 8, 5*time.Second, true
@@ -89,6 +91,14 @@ func (c *certificates) secure(brokers []*broker.Broker) error {
 		brokers[i].Secure = free[i]
 	}
 	return err
+}
+
+// aim makes a load use the brokers' ports for TLS.
+func (c *certificates) aim(l *load, brokers []*broker.Broker) {
+	l.brokers, l.tls, l.caFile = nil, c.trust, c.caFile
+	for _, b := range brokers {
+		l.brokers = append(l.brokers, b.Secure)
+	}
 }
 
 // connect opens connections one after the other in each client: the handshake, one request, one answer, the end.
