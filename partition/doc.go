@@ -49,7 +49,7 @@
 //
 // The owner never has to wait for a disk operation. An idle log keeps its partial last block, and after Open another task
 // can read it ([Log.NeedsLastBlock]). The writer prepares the directory of a new log, and [Shared.FindLeftovers] reads one
-// for Install.
+// for Install. While the writers' queues are full, the owner defers its appends ([Log.QueueWait]).
 //
 // Large batches are staged ([Log.Stage]): they are placed after the end of the log, and synced to the segment, while
 // their entry is being replicated. Append then finds the batch in place. Until a durable checkpoint covers them, the

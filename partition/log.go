@@ -134,8 +134,8 @@ func (l *Log) End() int64 { return l.end }
 func (l *Log) Producers() *Producers { return l.producers }
 
 // Append adds a batch, whose base offset must equal End. It copies the bytes, and readers see them after Publish. It
-// may block while the write queues exceed Options.QueueBytes. An error is fatal to the node, because a committed entry
-// cannot be applied.
+// does not wait for the writers, so the owner must ask QueueWait first. An error is fatal to the node, because a
+// committed entry cannot be applied.
 func (l *Log) Append(b Batch) error {
 	h, err := batch.Parse(b.Bytes)
 	switch {

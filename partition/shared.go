@@ -23,7 +23,8 @@ type Options struct {
 	CacheBytes int64
 	// CacheLimit, if positive, caps the dynamic cache limit that applies when CacheBytes is 0.
 	CacheLimit int64
-	// QueueBytes is the amount of data queued for the writers above which Append blocks. The default is 32 MiB.
+	// QueueBytes is the amount of data queued for the writers above which appends must wait (see Log.QueueWait). The
+	// default is 32 MiB.
 	QueueBytes int64
 	// TailBytes is a soft limit on the total size of the chunks being appended to. Above it, new chunks are no larger
 	// than ChunkUnderPressure. The default is 64 MiB.
@@ -123,8 +124,8 @@ type Shared struct {
 	// prefetches counts the running prefetch tasks.
 	prefetches *host.Counter
 	pacedRead  *host.Snapshot[pacedRead]
-	// written counts the bytes written to segments.
-	written *host.Counter
+	// written counts the bytes written to segments, and completed the requests that the writers have executed.
+	written, completed *host.Counter
 	// These are the counters of CompactionUsage.
 	compactionOutput, compactionReplaced, compactionRead, compactionWritten *host.Counter
 	// spareLimit is the limit on spareBytes that AllowSpares set.
@@ -162,7 +163,7 @@ func NewShared(h host.Host, o Options) *Shared {
 	s.hurryUntil, s.pacedRead = host.NewSnapshot(h.Tasks, new(host.Instant)), host.NewSnapshot(h.Tasks, &pacedRead{})
 	s.prefetches = host.NewCounter(h.Tasks)
 	s.writerProgress = host.NewWatchers(h.Tasks)
-	s.written = host.NewCounter(h.Tasks)
+	s.written, s.completed = host.NewCounter(h.Tasks), host.NewCounter(h.Tasks)
 	s.compactionOutput, s.compactionReplaced = host.NewCounter(h.Tasks), host.NewCounter(h.Tasks)
 	s.compactionRead, s.compactionWritten = host.NewCounter(h.Tasks), host.NewCounter(h.Tasks)
 	s.spareBytes = host.NewCounter(h.Tasks)

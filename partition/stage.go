@@ -29,6 +29,8 @@ type stagedBatch struct {
 	// first is the chunk in which the batch begins, or nil if it begins a block. The batch holds a reference to it, so
 	// that ClearStaged finds the bytes before the batch in memory.
 	first *chunk
+	// synced is set once SyncStaged has covered the batch.
+	synced bool
 }
 
 func (s *stagedBatch) release() {
@@ -161,6 +163,9 @@ func (l *Log) SegmentFile() string { return l.active.name + logSuffix }
 func (l *Log) SyncStaged(done func(error)) int64 {
 	t := &l.tail
 	l.active.walEnd = max(l.active.walEnd, l.tail.stage.end)
+	for i := len(t.stage.batches) - 1; i >= 0 && !t.stage.batches[i].synced; i-- {
+		t.stage.batches[i].synced = true
+	}
 	l.writer.queuedSyncs.Add(1)
 	if t.chunk != nil && blockFloor(t.used) > t.written {
 		t.chunk.ref.Acquire() // cannot fail: the log holds a reference

@@ -23,7 +23,7 @@ type tail struct {
 	// sinceCheckpoint counts the bytes added since the last BeginCheckpoint. The active segment has been submitted to
 	// the writer at least up to position flushed.
 	sinceCheckpoint, flushed int64
-	// lastWrite completes when the most recent full chunk has been written.
+	// lastWrite completes when the most recent chunk that was full, or ended a segment, has been written.
 	lastWrite *host.Future[error]
 	stage     stagingState
 	// last is the partial last block while there is no chunk, or nil.
@@ -89,23 +89,14 @@ func (t *tail) addChunk(c *chunk) {
 	t.chunk = c
 }
 
-// completeChunk submits a full chunk to the writer. If the queues exceed Options.QueueBytes, it first waits for this
-// log's previous chunk, so that backpressure affects only logs with a write outstanding.
+// completeChunk submits a full chunk to the writer. It never waits: see QueueWait.
 func (l *Log) completeChunk() error {
 	t, s := &l.tail, l.shared
 	if err, failed := s.failed.Try(); failed {
 		return err
 	}
-	queued := s.queued.Load()
-	if queued > s.o.QueueBytes/2 && t.lastWrite != nil {
-		if _, written := t.lastWrite.Try(); !written {
-			s.hurry()
-		}
-	}
-	if queued > s.o.QueueBytes && t.lastWrite != nil {
-		if err := s.awaitQueue(t.lastWrite); err != nil {
-			return err
-		}
+	if s.queued.Load() > s.o.QueueBytes/2 && outstanding(t.lastWrite) {
+		s.hurry()
 	}
 	t.lastWrite = host.NewFuture[error](s.host.Tasks)
 	l.submitChunk(true, t.lastWrite)
@@ -147,7 +138,8 @@ func (l *Log) submitWrite(op writeOp) {
 func (l *Log) finishTail() {
 	t := &l.tail
 	if t.chunk != nil {
-		op := l.chunkWrite(true, nil)
+		t.lastWrite = host.NewFuture[error](l.shared.host.Tasks)
+		op := l.chunkWrite(true, t.lastWrite)
 		op.endsSegment = true
 		l.submitWrite(op)
 	}

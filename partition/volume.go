@@ -6,16 +6,13 @@ import (
 	"millrace/node/host"
 )
 
-// This file adapts chunks and backpressure to the state of the volume.
+// This file adapts chunks to the state of the volume.
 
 const (
 	// A volume without the WAL counts as saturated for saturatedFor after a writer has needed saturatedBusy for the
 	// requests that it took together. Its load comes in bursts, which may be a checkpoint interval apart.
 	saturatedBusy = 200 * time.Millisecond
 	saturatedFor  = 30 * time.Second
-	// A log that waits for the queues checks them at growing intervals.
-	minQueuePoll = time.Millisecond
-	maxQueuePoll = 32 * time.Millisecond
 )
 
 // Saturated reports whether the disk with the segments has recently been at its limit.
@@ -50,16 +47,4 @@ func (s *Shared) chunkSizeFor(preferred int) int {
 		return min(preferred, large) // a few very large chunks would leave only small ones to the other logs
 	}
 	return preferred
-}
-
-// awaitQueue waits for a log's previous write, or until the queues are within their limit. That write may be the last
-// in a long queue, and the log's shard sends no heartbeats meanwhile.
-func (s *Shared) awaitQueue(previous *host.Future[error]) error {
-	for pause := minQueuePoll; s.queued.Load() > s.o.QueueBytes; pause = min(2*pause, maxQueuePoll) {
-		if err, done := previous.GetUntil(s.host.Clock.Now().Add(pause)); done {
-			return err
-		}
-		s.hurry()
-	}
-	return nil
 }

@@ -88,16 +88,18 @@ type writer struct {
 	// awaitsSyncer is 1 while the writer waits for a sync.
 	awaitsSyncer *host.Counter
 	// open lists the segments open for writing, least recently used first.
-	open   []openWrite
-	cache  cache
-	spares spares
-	err    error
+	open []openWrite
+	// syncing is set if a sync has been requested since the last barrier.
+	syncing bool
+	cache   cache
+	spares  spares
+	err     error
 }
 
 type openWrite struct {
 	seg  *segment
 	file host.File
-	// synced completes with the file's most recently requested sync. It is nil if none was requested.
+	// synced completes with the file's most recently requested sync. It is nil if a barrier has seen the last one end.
 	synced *host.Future[error]
 }
 
@@ -142,6 +144,7 @@ func (w *writer) run() {
 			n := coalescedOps(rest)
 			promote = !rest[0].awaited
 			w.execute(rest[:n])
+			w.shared.completed.Add(1)
 			rest = rest[n:]
 			w.shared.observeBusy(began)
 		}
@@ -359,7 +362,7 @@ func (w *writer) sync(op *writeOp) error {
 		op.onSynced(err)
 		return err
 	}
-	o.synced = host.NewFuture[error](w.shared.host.Tasks)
+	o.synced, w.syncing = host.NewFuture[error](w.shared.host.Tasks), true
 	w.syncer.queue.Post(syncRequest{name: op.seg.name, file: o.file, callbacks: []func(error){op.onSynced}, done: o.synced})
 	return nil
 }
@@ -367,11 +370,16 @@ func (w *writer) sync(op *writeOp) error {
 // awaitSyncs waits for all outstanding syncs. A checkpoint must not overtake one: if that sync failed, the checkpoint's
 // own SyncAll could still succeed, and declare lost data durable.
 func (w *writer) awaitSyncs() error {
+	if !w.syncing { // a checkpoint posts a barrier for each partition
+		return nil
+	}
 	for i := range w.open {
 		if err := w.awaitSync(&w.open[i]); err != nil {
 			return err
 		}
+		w.open[i].synced = nil
 	}
+	w.syncing = false
 	return nil
 }
 

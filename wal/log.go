@@ -69,9 +69,6 @@ type Options struct {
 	// ExtraWriteBytes is the backlog that a group needs to start while two or more are in flight. Concurrency then follows
 	// the disk's latency times the load, and small appends still share their writes. Default 0.
 	ExtraWriteBytes int
-	// Queue is the number of queued appends at which Submit blocks. Default 4096. The log does not limit their total
-	// size; callers must.
-	Queue int
 	// SaturationCycle, if positive, makes the log report a saturated disk for three quarters of each such interval. It
 	// lets light loads in tests reach the code for heavy ones.
 	SaturationCycle time.Duration
@@ -103,9 +100,6 @@ func (o Options) withDefaults() (Options, error) {
 	if o.MarkAfter == 0 {
 		o.MarkAfter = 100 * time.Millisecond
 	}
-	if o.Queue == 0 {
-		o.Queue = 4096
-	}
 	if o.MaxInFlight == 0 {
 		o.MaxInFlight = 1
 	}
@@ -118,7 +112,7 @@ func (o Options) withDefaults() (Options, error) {
 			o.FirstFileSize, host.Align, minFileSize)
 	case o.MaxBytes < 4*o.FileSize:
 		return o, fmt.Errorf("wal: MaxBytes %d is less than four files of %d", o.MaxBytes, o.FileSize)
-	case o.GroupBytes < 0 || o.MarkAfter < 0 || o.Queue < 0 || o.MaxInFlight < 0 || o.MaxInFlight > maxInFlightLimit:
+	case o.GroupBytes < 0 || o.MarkAfter < 0 || o.MaxInFlight < 0 || o.MaxInFlight > maxInFlightLimit:
 		return o, errors.New("wal: an option is out of range")
 	}
 	return o, nil
@@ -162,8 +156,8 @@ func newLog(h host.Host, o Options) *Log {
 	if h.WAL != nil {
 		l.host.Disk = h.WAL.Disk
 	}
-	l.appends = host.NewQueue[Append](h.Tasks, o.Queue, l.waiter)
-	l.events = host.NewQueue[event](h.Tasks, o.Queue, l.waiter)
+	l.appends = host.NewQueue[Append](h.Tasks, 1, l.waiter)
+	l.events = host.NewQueue[event](h.Tasks, 1, l.waiter)
 	l.view = host.NewSnapshot(h.Tasks, &view{})
 	l.pressure = host.NewSnapshot(h.Tasks, &Pressure{Limit: o.MaxBytes})
 	l.maxInFlight = host.NewSnapshot(h.Tasks, &o.MaxInFlight)
@@ -180,9 +174,9 @@ func newLog(h host.Host, o Options) *Log {
 	return l
 }
 
-// Submit queues an append. Appends of one shard become durable in submission order. Submit blocks while the queue is
-// full, but not when the log exceeds MaxBytes: a blocked shard could not write the checkpoint that shrinks the log.
-// Callers apply backpressure by consulting Pressure.
+// Submit queues an append. Appends of one shard become durable in submission order. Submit never blocks, because a
+// blocked shard could neither send heartbeats nor write the checkpoint that shrinks the log. Callers limit the number
+// and size of their pending appends, and apply backpressure by consulting Pressure.
 //
 // The log retains the payload buffers until it has copied them. The entries, their Data and the State values must not
 // be modified until Done is called. If the log is closed or has failed, Submit returns false and never calls Done.
@@ -190,7 +184,7 @@ func (l *Log) Submit(a Append) bool {
 	for i := range a.Entries {
 		a.Entries[i].Payload.Retain()
 	}
-	if l.appends.Put(a) {
+	if l.appends.Post(a) {
 		return true
 	}
 	a.release()

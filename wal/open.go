@@ -23,7 +23,7 @@ func Open(h host.Host, o Options) (*Log, []RecoveredShard, error) {
 		host: l.host, o: l.o, waiter: h.Tasks.NewWaiter(), events: l.events,
 		waitingForFile: l.waitingForFile, writtenBytes: l.writtenBytes, usableBytes: l.usableBytes, ended: l.managerEnded,
 	}
-	fm.requests = host.NewQueue[fileRequest](h.Tasks, o.Queue, fm.waiter)
+	fm.requests = host.NewQueue[fileRequest](h.Tasks, 1, fm.waiter)
 	l.fileRequests = fm.requests
 	scan, shards, err := w.load(fm)
 	if err == nil {

@@ -77,10 +77,8 @@ func (w *writer) run() {
 // nothing remains to be written or acknowledged.
 func (w *writer) collect() bool {
 	w.handleEvents()
-	more := true
-	if len(w.backlog) < w.o.Queue { // with a full backlog, let the queue fill up so that Submit blocks
-		w.backlog, more = w.appends.Drain(w.backlog)
-	}
+	var more bool
+	w.backlog, more = w.appends.Drain(w.backlog)
 	if !more && len(w.backlog) == 0 && !w.needsMark && len(w.dirty) == 0 && len(w.pending) == 0 {
 		return false
 	}

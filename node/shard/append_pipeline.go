@@ -10,6 +10,9 @@ import (
 	"millrace/wal"
 )
 
+// maxPendingAppends limits a replica's WAL appends in flight. Small ones would take long to reach the limit on bytes.
+const maxPendingAppends = 4096
+
 // appendPipeline tracks entries from their proposal until they are durable in the WAL.
 type appendPipeline struct {
 	clock      host.Clock
@@ -105,6 +108,9 @@ func (t *appendPipeline) awaited(applied uint64, limit int) int {
 	}
 	return n
 }
+
+// congested reports whether the WAL has so many appends of this replica that it must not be given further entries.
+func (t *appendPipeline) congested() bool { return len(t.storing) >= maxPendingAppends }
 
 // drop releases the payload of an entry.
 func (t *appendPipeline) drop(s *slot) {

@@ -77,6 +77,9 @@
 // A serving leader may apply an entry before it is durable locally, within a memory budget (majority.go). Followers and
 // the catalog's leader wait for their own disk.
 //
+// While the queues of the segment writers are full, committed entries stay unapplied (loader.go). They count as in
+// flight, so at that limit a leader stops proposing, and a follower drops appends.
+//
 // Admission derives offsets and producer state from the applied state, which is complete once the first entry of the
 // term is applied. The shard does not serve before that.
 //
@@ -129,8 +132,9 @@
 //
 // Raft's clock ticks every 50 ms, or every half round trip if that is longer, and backs off after short-lived terms
 // (pace.go). When a node is suspected (election.go), the followers of its shards forget their leader and campaign one
-// after the other, in an order that is rotated per shard. A leader whose WAL has not completed a write for 30 ticks
-// transfers leadership.
+// after the other, in an order that is rotated per shard. A leader that waits for a WAL or for segment writers
+// that have completed nothing for 30 ticks transfers leadership (transfer.go). Each lost leadership is counted by its
+// cause (leadership_loss.go).
 //
 // A leader that has been idle for two to six ticks quiesces the shard (quiesce.go): it notifies the followers, and
 // all replicas stop ticking. Requests, suspicions and messages wake a replica. A replica that was not woken by its

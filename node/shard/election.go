@@ -14,10 +14,6 @@ const (
 	maxFastCampaigns = 20
 	// suspectedLeaderTicks is how long a follower keeps an unresponsive leader whose node is already suspected.
 	suspectedLeaderTicks = 2
-	// stuckTicks is how long a WAL append may be in flight before the leader transfers leadership. queuedTicks replaces it
-	// while the WAL completes other writes: the disk is then saturated, and the load would follow the leadership.
-	stuckTicks  = 30
-	queuedTicks = 5 * stuckTicks
 	// wakeLeaderTicks is how long a follower goes without messages before it sends signalWake to the leader. A delayed
 	// message may have woken the follower while the leader is still quiesced.
 	wakeLeaderTicks = electionTicks / 2
@@ -87,6 +83,7 @@ func (tickEvent) handle(r *replica) {
 	r.dropStaleChunks()
 	r.sends.tick()
 	r.transferIfIncomplete()
+	r.watchWriters()
 	r.transferIfStalled()
 	r.publishProgress()
 }
@@ -218,61 +215,4 @@ func (campaignEvent) handle(r *replica) {
 	r.wake(nil)
 	r.o.Metrics.Campaigns.Add(1)
 	_ = r.node.Campaign()
-}
-
-type transferEvent int32
-
-func (t transferEvent) handle(r *replica) { r.transferLeadership(int32(t)) }
-
-// transferLeadership transfers leadership to the in-sync voter on a node or, if node is -1, to the one with the highest
-// match index. It does nothing if this replica is not serving or there is no such voter.
-func (r *replica) transferLeadership(node int32) {
-	if r.dead || !r.serving || r.alone() {
-		return
-	}
-	r.updateISR()
-	var to *peerState
-	for _, m := range r.tracker.peers {
-		if m.inSync && !m.Learner && (node < 0 || m.Node == node) && (to == nil || m.match > to.match) {
-			to = m
-		}
-	}
-	if to == nil {
-		return
-	}
-	r.wake(nil)
-	r.transferring = true
-	r.replicator.useLinks(0)
-	// The target need not have the whole log yet: Raft sends it the rest before it tells it to campaign. Meanwhile new
-	// requests stay in the backlog, so the log stops growing.
-	r.node.TransferLeader(to.Replica)
-}
-
-// transferIfStalled transfers leadership when this shard's oldest WAL append is stuck. The followers commit without it,
-// but only while the memory budget lasts, and acks=1 needs its disk.
-func (r *replica) transferIfStalled() {
-	t := &r.pipeline
-	if len(t.storing) == 0 || !r.serving || r.transferring {
-		return
-	}
-	if written := r.wal.Pressure().Written; written != t.walWritten {
-		t.walWritten, t.walWrittenTick = written, r.ticks
-	}
-	submitted := t.storing[0].tick
-	if r.ticks-max(submitted, t.walWrittenTick) < stuckTicks && r.ticks-submitted < queuedTicks {
-		return
-	}
-	if r.o.PeersSlow != nil && r.o.PeersSlow() {
-		return
-	}
-	r.host.Log.Warn("WAL write stalled; transferring leadership", "shard", r.id)
-	r.transferLeadership(-1)
-}
-
-// transferIfIncomplete tries, once per election timeout, to transfer leadership to an in-sync replica while local
-// partitions are incomplete.
-func (r *replica) transferIfIncomplete() {
-	if r.partitions.Incomplete() > 0 && r.serving && !r.transferring && r.ticks%electionTicks == 0 {
-		transferEvent(-1).handle(r)
-	}
 }

@@ -9,8 +9,9 @@ import (
 	"millrace/node/shard/internal/hosted"
 )
 
-// The shard's task never waits for a disk operation (decision 61). An entry that needs one stays unapplied, with those after it,
-// while another task reads. The replica meanwhile replicates, votes and sends heartbeats.
+// The shard's task never waits for a disk operation (decision 61). An entry that needs a read, or space in the
+// queues of the segment writers, stays unapplied with those after it, while another task reads or waits. The replica
+// meanwhile replicates, votes and sends heartbeats.
 
 const (
 	// One task reads for at most maxLoadedEntries entries, and about loadedEntrySizes*Options.EntryBytes of payload.
@@ -56,6 +57,8 @@ func (c *committedEntries) takeResponses(applied uint64) (taken []*raftpb.Messag
 type loader struct {
 	// busy is set while committed entries or a snapshot wait for a task.
 	busy bool
+	// dropping is set while a follower drops appends, because too many entries wait.
+	dropping bool
 	// ended is set when the latest task has ended. It is nil before the first.
 	ended *host.Future[struct{}]
 }
@@ -88,10 +91,19 @@ func (r *replica) applyCommitted() {
 	}
 }
 
-// refusesAppend reports whether a follower must drop m, which Raft then repeats. Payloads stay in memory until they are applied,
-// so a disk whose reads hang would otherwise let them grow without a limit.
+// refusesAppend reports whether a follower must drop m, which Raft then repeats. Payloads stay in memory until they are
+// applied, so a slow or hung disk would otherwise let them grow without a limit.
 func (r *replica) refusesAppend(m *raftpb.Message) bool {
-	return r.loader.busy && r.pipeline.inflight.Full() && m.GetType() == raftpb.MsgApp && len(m.GetEntries()) > 0
+	if m.GetType() != raftpb.MsgApp || len(m.GetEntries()) == 0 {
+		return false
+	}
+	if m.GetLogTerm() < m.GetTerm() && m.GetEntries()[0].GetTerm() == m.GetTerm() {
+		return false // a new leader serves nobody until its first entry is committed, which has no payload
+	}
+	// After a drop the leader sends its whole window again, which pays only once there is space for a part of it.
+	inflight := r.pipeline.inflight
+	r.loader.dropping = r.loader.busy && (inflight.Full() || (r.loader.dropping && inflight.NearlyFull()))
+	return r.loader.dropping || r.pipeline.congested()
 }
 
 // loadEntries reads what the entry at first needs, and what later ones up to last need within the limits of a task.

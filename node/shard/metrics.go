@@ -12,6 +12,9 @@ type Metrics struct {
 	// Won and Lost count the leaderships that this node gained and lost. Campaigns counts the elections that it started
 	// without waiting for Raft's timeout.
 	Won, Lost, Campaigns *host.Counter
+	// LostBy divides Lost by the LossCause. nextLossLog is when a loss may be logged again.
+	LostBy      [lossCauses]*host.Counter
+	nextLossLog *host.Snapshot[host.Instant]
 	// Retired counts the replicas that found out that they had lost their log.
 	Retired *host.Counter
 	// LogFull counts how often requests had to wait because the write-ahead log was full.
@@ -36,12 +39,17 @@ type Metrics struct {
 // NewMetrics returns zeroed metrics.
 func NewMetrics(tasks host.Tasks) *Metrics {
 	counter := func() *host.Counter { return host.NewCounter(tasks) }
-	return &Metrics{
+	m := &Metrics{
 		Metrics: hosted.NewMetrics(tasks),
 		Won:     counter(), Lost: counter(), Campaigns: counter(), Retired: counter(),
 		LogFull: counter(), InflightBytes: counter(),
 		Checkpoints: host.NewHistogram(tasks), Syncs: host.NewHistogram(tasks), MovePauses: host.NewHistogram(tasks),
 		Snapshots: counter(), Filled: counter(), Linked: counter(), Scrubbed: counter(),
 		Damaged: counter(), UnwrittenBytes: counter(), Throttled: counter(),
+		nextLossLog: host.NewSnapshot(tasks, new(host.Instant)),
 	}
+	for cause := range m.LostBy {
+		m.LostBy[cause] = counter()
+	}
+	return m
 }

@@ -21,8 +21,8 @@ const (
 
 // propose packs requests from the backlog into entries and steps Raft with all of them at once. If the replica is not
 // serving, it fails them instead. It returns false if the backlog is empty or must wait: during a leadership transfer,
-// at the limit on in-flight bytes, for its share of a full WAL, while the WAL is busy and the backlog is small, or for a
-// round of the WriteScheduler.
+// at the limits on what is in flight, for its share of a full WAL, while the WAL is busy and the backlog is small, or
+// for a round of the WriteScheduler.
 func (r *replica) propose() bool {
 	a := r.admitter
 	if a.Waiting() == 0 {
@@ -34,7 +34,7 @@ func (r *replica) propose() bool {
 		return true
 	}
 	batching := r.pipeline.awaited(r.applied, busyAppends) == busyAppends && !a.Reaches(eagerBytes)
-	if r.transferring || r.pipeline.inflight.Full() || batching {
+	if r.transferring || r.pipeline.inflight.Full() || r.pipeline.congested() || batching {
 		return false
 	}
 	if r.replicator.throttleAllows(1) == 0 {

@@ -47,6 +47,8 @@ type replica struct {
 	pace            tickScaler
 	committed       committedEntries
 	loader          loader
+	writers         writerWatch
+	lastTransfer    attemptedTransfer
 	// lastAcknowledgement is the last message that Raft has sent, if that acknowledged entries.
 	lastAcknowledgement acknowledgement
 	interest            commitInterest

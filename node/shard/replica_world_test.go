@@ -69,6 +69,8 @@ type groupOptions struct {
 	large int
 	// limits is Options.Limits.
 	limits Limits
+	// queueBytes is partition.Options.QueueBytes.
+	queueBytes int64
 	// entryBytes is Options.EntryBytes.
 	entryBytes int
 	// snapshotChunk is Options.SnapshotChunk. The network refuses a MsgSnap with more data than maxSnapshotMessage,
@@ -94,6 +96,9 @@ type visible struct {
 
 // groupNode is one node; shard is nil while it is down.
 type groupNode struct {
+	// writersHang stops the segment writers, but not the WAL.
+	writersHang bool
+
 	g      *group
 	index  int
 	node   *sim.Node
@@ -225,6 +230,13 @@ func (n *groupNode) run(h host.Host) error {
 	}
 	shared := partition.NewShared(h, partition.Options{
 		SmallestChunk: 4 << 10, LargestChunk: 16 << 10, ReferencedByWAL: wal.ExternalFiles(recovered),
+		QueueBytes: n.g.o.queueBytes,
+		BeforeWrites: func() error {
+			for n.writersHang {
+				h.Clock.Sleep(10 * time.Millisecond)
+			}
+			return nil
+		},
 	})
 	options.Replica, options.Preferred, options.Partitions = n.g.members[n.index].Replica, n.g.o.preferred && n.index == 0, shared
 	options.Peers, options.MaxLag, options.EntryBytes = &groupPeers{n, n.node.Boots()}, n.g.o.lag, n.g.o.entryBytes

@@ -23,6 +23,7 @@ func (r *replica) retire(reason string) {
 func (r *replica) withdraw(reason string, fence uint64) {
 	if r.leading {
 		r.leading, r.leader = false, raft.None
+		r.countLoss(LostByWithdrawal)
 		r.stepDown()
 		r.publishStatus()
 	}

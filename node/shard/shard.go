@@ -83,7 +83,7 @@ type Options struct {
 	// Archiving, if not nil, is called on a leader whose queues have records to write to a dead letter topic: when it
 	// starts serving, and when their number grows. It must not block.
 	Archiving func(shard *Shard)
-	// PeersSlow, if not nil, reports whether the disks of the other nodes are slow too. A leader with a stalled WAL
+	// PeersSlow, if not nil, reports whether the disks of the other nodes are slow too. A leader with a stalled disk
 	// then keeps its leadership.
 	PeersSlow func() bool
 	// Resumed, if not nil, is woken instead of the watchers when a quiesced shard needs ticks again.

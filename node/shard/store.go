@@ -75,7 +75,7 @@ func (r *replica) updateRole(rd *raft.Ready) {
 		r.leader, r.leading = s.Lead, s.RaftState == raft.StateLeader
 		switch {
 		case led && !r.leading:
-			r.o.Metrics.Lost.Add(1)
+			r.countLoss(r.lossCause(term))
 			r.stepDown()
 		case !led && r.leading:
 			// The new leader does not serve yet. Its log may have committed entries that it has not applied; see apply.

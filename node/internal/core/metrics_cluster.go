@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"millrace/node/catalog"
+	"millrace/node/shard"
 	"millrace/node/store"
 )
 
@@ -33,6 +34,7 @@ func clusterMetrics(set *store.Set, o *store.Overview) []Metric {
 		GaugeMetric("millrace_partitions_not_preferred", "Partitions of the cluster that their first replica does not lead.", float64(o.NotPreferred)),
 		CounterMetric("millrace_leaderships_won_total", "Shard leaderships that this broker gained.", MetricCounter, n.Won),
 		CounterMetric("millrace_leaderships_lost_total", "Shard leaderships that this broker lost.", MetricCounter, n.Lost),
+		lostLeadershipsMetric(n),
 		CounterMetric("millrace_elections_total", "Shard elections that this broker started without waiting for the election timeout.", MetricCounter, n.Campaigns),
 		CounterMetric("millrace_replicas_retired_total", "Local replicas that were retired because their log was lost.", MetricCounter, n.Retired),
 		CounterMetric("millrace_snapshots_installed_total", "Snapshots that local replicas installed from their leaders.", MetricCounter, n.Snapshots),
@@ -108,4 +110,15 @@ func peerMetrics(set *store.Set) []Metric {
 	open := familyMetric("millrace_peer_links", "Working links with other brokers, by kind: with fast or slow heartbeats, or connections dialled on demand.",
 		MetricGauge, "kind", labelled{"fast", fast}, labelled{"slow", slow}, labelled{"on demand", onDemand})
 	return []Metric{up, open, roundTrip, appends, relayed, waiting, limit, sent, dials}
+}
+
+func lostLeadershipsMetric(n *shard.Metrics) Metric {
+	m := Metric{
+		Name: "millrace_leaderships_lost_by_cause_total", Kind: MetricCounter,
+		Help: "Shard leaderships that this broker lost, by cause. Nobody asked for those with no_quorum or election.",
+	}
+	for cause, lost := range n.LostBy {
+		m.Append([][2]string{{"cause", shard.LossCause(cause).String()}}, float64(lost.Load()))
+	}
+	return m
 }

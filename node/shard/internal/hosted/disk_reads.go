@@ -11,8 +11,13 @@ import (
 
 // DiskReads is what entries or a snapshot need from the disk: payloads that were recovered from the WAL, the last
 // blocks of partitions that have not grown since the node started, and the directories of partitions that arrive.
+// An entry may also need space in the queues of the segment writers.
 type DiskReads struct {
 	shared *partition.Shared
+
+	// queueWait is nil unless the first entry waits for the writers. first is its index, or 0 for a snapshot.
+	queueWait *partition.QueueWait
+	first     uint64
 
 	locations    []wal.Location
 	payloadBytes int
@@ -46,6 +51,11 @@ func (s *Partitions) newDiskReads() *DiskReads {
 // maxBytes.
 func (s *Partitions) PlanReads(first, last uint64, maxBytes int) *DiskReads {
 	reads := s.newDiskReads()
+	next, _ := s.replica.Entry(first)
+	reads.first, reads.queueWait = first, s.queueWait(&next)
+	if !s.needsRead(&next) {
+		return reads // full queues hold entries back many times a second, so do not parse all later ones each time
+	}
 	for index := first; index <= last && reads.payloadBytes < maxBytes; index++ {
 		e, _ := s.replica.Entry(index)
 		reads.addEntry(s, &e)
@@ -85,8 +95,11 @@ func (d *DiskReads) addEntry(hosted *Partitions, e *wal.Entry) {
 	})
 }
 
-// Run does the reads, outside the shard's task. An error is reported when its result is used.
+// Run waits for the writers and does the reads, outside the shard's task. An error is reported when its result is used.
 func (d *DiskReads) Run(log *wal.Log) {
+	if d.queueWait != nil {
+		d.queueWait.Wait()
+	}
 	if len(d.locations) > 0 {
 		reader := log.Reader()
 		for _, at := range d.locations {
@@ -127,13 +140,46 @@ func (d *DiskReads) payload(e *wal.Entry) (payloadCursor, error) {
 // payloadOnDisk reports whether the entry has a payload that only the WAL holds.
 func payloadOnDisk(e *wal.Entry) bool { return len(e.Payload.Parts) == 0 && e.At.Size() > 0 }
 
-// NeedsDisk reports whether the next entry to be applied needs something that has not been read.
+// NeedsDisk reports whether the next entry to be applied needs something that has not been read, or must wait for the
+// segment writers.
 func (s *Partitions) NeedsDisk(next wal.Entry) bool {
-	if _, read := s.loaded.payloads[next.At]; !read && payloadOnDisk(&next) {
+	if s.needsRead(&next) {
+		return true
+	}
+	// An entry for which the loader has worked does not wait again. Other shards could otherwise keep taking the space
+	// first, and payloads would be read many times.
+	if _, read := s.loaded.payloads[next.At]; read || next.Index == s.loaded.first {
+		return false
+	}
+	return s.queueWait(&next) != nil
+}
+
+// queueWait returns what one of an entry's partitions must wait for before it takes more batches, or nil.
+func (s *Partitions) queueWait(e *wal.Entry) (wait *partition.QueueWait) {
+	if s.machine != nil || !s.o.Partitions.QueueFull() || !entry.HasRecords(e) {
+		return nil
+	}
+	// A new leader serves no client until it has applied what it inherited. Those payloads take memory already.
+	replica := s.replica.State()
+	planned := partition.PlannedAppend{
+		Bytes: max(e.Payload.Size(), e.At.Size()), Urgent: replica.Leading && !replica.Serving && !payloadOnDisk(e),
+	}
+	s.forEachRecord(e.Data, func(p *hostedPartition, rec *entry.Record) {
+		if wait == nil && rec.HasPayload() {
+			planned.Rolls = rec.Roll || rec.Kind != entry.KindBatch // imports and copies may roll too
+			wait = p.log.QueueWait(planned)
+		}
+	})
+	return wait
+}
+
+// needsRead reports whether an entry needs something that has not been read.
+func (s *Partitions) needsRead(next *wal.Entry) bool {
+	if _, read := s.loaded.payloads[next.At]; !read && payloadOnDisk(next) {
 		return true
 	}
 	needs := false
-	s.eachNeed(&next, func(*partition.Log) {
+	s.eachNeed(next, func(*partition.Log) {
 		needs = true
 	}, func(dir string) {
 		needs = needs || s.loaded.leftovers[dir] == nil

@@ -111,11 +111,13 @@ type Metrics struct {
 	Evicted *host.Counter
 	// WrittenTwice counts the bytes of batches in the WAL, by their TwiceCause.
 	WrittenTwice [twiceCauses]*host.Counter
+	// largePartitions is the number of the node's partitions that recently received large batches.
+	largePartitions *host.Counter
 }
 
 // NewMetrics returns zeroed metrics.
 func NewMetrics(tasks host.Tasks) Metrics {
-	m := Metrics{Evicted: host.NewCounter(tasks)}
+	m := Metrics{Evicted: host.NewCounter(tasks), largePartitions: host.NewCounter(tasks)}
 	for cause := range m.WrittenTwice {
 		m.WrittenTwice[cause] = host.NewCounter(tasks)
 	}

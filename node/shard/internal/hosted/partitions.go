@@ -138,6 +138,7 @@ func (s *Partitions) Open(recovered wal.RecoveredShard, last uint64) error {
 // Close closes the logs of a replica that has stopped.
 func (s *Partitions) Close() {
 	s.releaseState()
+	s.metrics.largePartitions.Add(-int64(s.staging.large))
 	for p := range s.all {
 		p.log.Close()
 	}

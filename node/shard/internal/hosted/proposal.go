@@ -102,3 +102,6 @@ func (f *InflightBytes) Add(bytes int) {
 
 // Full reports whether the limit on in-flight bytes is reached, so that nothing more may be proposed.
 func (f *InflightBytes) Full() bool { return f.bytes >= f.limit }
+
+// NearlyFull reports whether three quarters of that limit are reached.
+func (f *InflightBytes) NearlyFull() bool { return f.bytes >= f.limit/4*3 }

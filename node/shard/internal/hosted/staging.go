@@ -31,6 +31,10 @@ const (
 	// The WAL can refer only to segments that a checkpoint lists. A partition requests a checkpoint once it has written
 	// unlistedFactor*minSyncedBytes twice for that reason.
 	unlistedFactor = 16
+	// When more than manyLargePartitions of a node's partitions get large batches, hardly two batches share a sync. One
+	// then needs wideFactor*LargeBatch bytes to pay for its own, unless the volume is short of bandwidth.
+	manyLargePartitions = 64
+	wideFactor          = 4
 )
 
 // shardStaging is the shard-wide state of staging.
@@ -51,6 +55,8 @@ type shardStaging struct {
 	// used is set once the WAL has referred to bytes in a segment.
 	used    bool
 	created createdPartitions
+	// unprepared counts the empty partitions that have received a large batch before their segment had a file.
+	unprepared int
 }
 
 // partitionStaging is one partition's state of staging.
@@ -67,6 +73,8 @@ type partitionStaging struct {
 	bytes, synced int64
 	// writtenTwice counts the bytes written to both WAL and segment because no checkpoint lists the segment yet.
 	writtenTwice int64
+	// prepared is set once the first segment has a file, or a batch that creates it.
+	prepared bool
 }
 
 // stagedRun is the byte range [from, to) of an entry's payload, stored contiguously in a segment.
@@ -234,6 +242,7 @@ func (s *Partitions) syncStaged(p *hostedPartition, synced func(error)) bool {
 	case bytes < large:
 	case !p.log.SegmentListed():
 		s.staging.twice[TwiceNewSegment] += bytes
+		s.noteUnprepared(p)
 		x.writtenTwice += bytes
 		if x.writtenTwice >= unlistedFactor*large && s.o.Checkpoint != nil {
 			x.writtenTwice = 0

@@ -36,6 +36,9 @@ func (s *Partitions) minSyncedBytes() int {
 	if s.staging.use > 0 {
 		return s.minRunBytes()
 	}
+	if s.metrics.largePartitions.Peek() > manyLargePartitions {
+		return wideFactor * s.o.LargeBatch
+	}
 	return s.o.LargeBatch
 }
 
@@ -45,6 +48,7 @@ func (s *Partitions) markLarge(p *hostedPartition) {
 	if !p.staging.large {
 		p.staging.large = true
 		s.staging.large++
+		s.metrics.largePartitions.Add(1)
 	}
 }
 
@@ -53,6 +57,7 @@ func (s *Partitions) expireLarge(p *hostedPartition) {
 	if p.staging.large && !p.staging.recent {
 		p.staging.large = false
 		s.staging.large--
+		s.metrics.largePartitions.Add(-1)
 	}
 	p.staging.recent = false
 }

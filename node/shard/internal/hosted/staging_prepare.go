@@ -17,6 +17,10 @@ const (
 	prepareWithin = time.Second
 )
 
+// prepareAfter is the number of unprepared partitions with a large batch from which the rest of a topic is expected to
+// get some too.
+const prepareAfter = 4
+
 // createdPartitions are the partitions created by the entries being applied.
 type createdPartitions struct {
 	list []*hostedPartition
@@ -47,11 +51,45 @@ func (s *Partitions) prepareSegments() {
 	for _, p := range n.list {
 		if n.left > 0 && !p.dropped {
 			n.left--
-			p.log.PrepareSegment()
+			p.prepareSegment()
 		}
 	}
 	n.list = nil
 	if n.left < before && s.o.Checkpoint != nil {
+		s.o.Checkpoint()
+	}
+}
+
+func (p *hostedPartition) prepareSegment() {
+	p.staging.prepared = true
+	p.log.PrepareSegment()
+}
+
+// needsPreparing reports whether a partition has never had a record, nor a file for one.
+func (p *hostedPartition) needsPreparing() bool {
+	return p.log.End() == 0 && !p.staging.prepared && !p.log.SegmentListed() && !p.Migration.Arriving()
+}
+
+// noteUnprepared is told of a large batch whose segment no checkpoint lists. Once producers spread such batches over a
+// new topic, it prepares the topic's other partitions, which would each write their first batches twice.
+func (s *Partitions) noteUnprepared(first *hostedPartition) {
+	if !first.needsPreparing() || s.o.Checkpoint == nil {
+		return
+	}
+	first.staging.prepared = true
+	s.staging.unprepared++
+	if s.staging.unprepared%prepareAfter != 0 {
+		return
+	}
+	found := false
+	for p := range s.all {
+		if p.id.Topic == first.id.Topic && p.needsPreparing() {
+			found = true
+			p.prepareSegment()
+			s.change(p)
+		}
+	}
+	if found {
 		s.o.Checkpoint()
 	}
 }

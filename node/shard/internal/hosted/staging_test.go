@@ -70,3 +70,49 @@ func stageMarker(t testing.TB) {
 		}
 	})
 }
+
+func TestManyLargePartitionsNeedLargerBatchesForASync(t *testing.T) {
+	inReplica(t, func(r *fakeReplica) {
+		s := r.partitions
+		s.metrics.largePartitions.Add(manyLargePartitions - 1) // those of other shards
+		for i, want := range []int{defaultLargeBatch, wideFactor * defaultLargeBatch} {
+			s.markLarge(s.order[i])
+			if got := s.minSyncedBytes(); got != want {
+				t.Errorf("%d partitions with large batches: got %d bytes, want %d", manyLargePartitions+i, got, want)
+			}
+		}
+		s.Close()
+		if got := s.metrics.largePartitions.Load(); got != manyLargePartitions-1 {
+			t.Errorf("after the shard has stopped: got %d such partitions, want %d", got, manyLargePartitions-1)
+		}
+	})
+}
+
+func TestLargeBatchesPrepareTheRestOfANewTopic(t *testing.T) {
+	inReplica(t, func(r *fakeReplica) {
+		s, requested := r.partitions, 0
+		s.o.Checkpoint = func() { requested++ }
+		last, other := partition.ID{Topic: first.Topic, Index: 9}, partition.ID{Topic: [16]byte{2}}
+		for i := int32(2); i <= last.Index; i++ {
+			r.do(r.Adopt(partition.ID{Topic: first.Topic, Index: i}, -1))
+		}
+		r.do(r.Adopt(other, -1))
+		checkpoint := func() {
+			c, _ := s.Capture()
+			_, err := c.Collect(nil)
+			r.noError(err)
+			s.Checkpointed(c)
+		}
+		checkpoint()
+		for _, p := range s.order[:prepareAfter] {
+			p.staging.bytes = defaultLargeBatch
+			s.syncStaged(p, nil)
+		}
+		checkpoint()
+		same, different := s.byID[last].log.SegmentListed(), s.byID[other].log.SegmentListed()
+		if requested != 1 || !same || different {
+			t.Errorf("got %d requests for a checkpoint, a listed segment in the topic %t and in another %t; "+
+				"want 1, true and false", requested, same, different)
+		}
+	})
+}
