@@ -36,6 +36,24 @@ func (b *Broker) Reached(node int32) bool {
 	})
 }
 
+// Backlog is what waits for a broker's disk, in bytes, and how often the broker has lost a leadership.
+type Backlog struct {
+	// Queued waits for the segment writers. InFlight is in entries that are not both applied and durable.
+	Queued, QueuedLimit, InFlight int64
+	// TimedOut counts the leaderships that were lost without a transfer.
+	TimedOut int64
+}
+
+// BacklogOf returns a broker's Backlog, for an observer that runs on its host.
+func BacklogOf(b *Broker) Backlog {
+	set := partsOf(b).core.Store
+	memory, n := set.Memory(), set.Metrics()
+	return Backlog{
+		Queued: memory.Queued, QueuedLimit: memory.QueuedLimit, InFlight: n.InflightBytes.Load(),
+		TimedOut: n.LostBy[shard.LostByNoQuorum].Load() + n.LostBy[shard.LostByElection].Load(),
+	}
+}
+
 // Newest returns the broker's newest catalog image, for external observers.
 func Newest(b *Broker) *catalog.Image { return partsOf(b).core.Store.PeekCatalog() }
 

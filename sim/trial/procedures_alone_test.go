@@ -56,3 +56,10 @@ func TestNamespaces(t *testing.T) { testAlone(t, procedureNamespaces) }
 func TestStartedCopy(t *testing.T) { testAlone(t, procedureCopy) }
 
 func TestDeclaredUsers(t *testing.T) { testAlone(t, procedureDeclared) }
+
+func TestManyPartitions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("each seed writes to 3,000 replicas")
+	}
+	testAlone(t, procedureWidth)
+}

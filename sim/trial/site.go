@@ -24,10 +24,16 @@ type site struct {
 
 // newSite starts an additional cluster with the plan's broker options.
 func (t *trial) newSite(name string, nodes int, configure func(*broker, *node.Config)) *site {
+	return t.newSiteOn(func(*sim.Node) {}, name, nodes, configure)
+}
+
+// newSiteOn is newSite on machines that equip has prepared.
+func (t *trial) newSiteOn(equip func(*sim.Node), name string, nodes int, configure func(*broker, *node.Config)) *site {
 	s := &site{t: t, name: name}
 	t.diagnostics.sites = append(t.diagnostics.sites, s)
 	for i := range nodes {
 		b := &broker{trial: t, id: i + 1, node: t.addMachine(fmt.Sprint(name, i+1))}
+		equip(b.node)
 		b.siteConfig = func() node.Config {
 			options := t.plan.Broker
 			options.SessionTimeout, options.PreferredInterval, options.FillRate = 3*time.Second, 5*time.Second, -1

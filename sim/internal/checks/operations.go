@@ -44,6 +44,15 @@ var (
 	P10 = define("P10", Replicas,
 		"a partition with healthy replicas takes writes, whatever happens to the controller, a destination or others",
 		"a restart or a reassignment stops a partition that was working")
+	P11 = define("P11", Replicas,
+		"no election times out under a load on 1,000 partitions while all disks are equally slow",
+		"partitions keep losing their leaders under a plain load")
+	P12 = define("P12", Replicas,
+		"the bytes that wait for the segment writers, and those of unapplied entries, stay within their limits",
+		"a slow or stalled data volume exhausts the memory of a leader or a follower")
+	P13 = define("P13", Replicas,
+		"a leader that waits for a stalled data volume transfers its leadership, and catches up afterwards",
+		"one stalled volume stops the partitions that its broker leads")
 )
 
 // WAL volumes.
