@@ -27,6 +27,8 @@ type Broker struct {
 	node *node.Broker
 	host host.Host
 	web  *web.Server // nil without an HTTP address
+	// removeMemory ends the effect of the memory limit on the budgets of the process.
+	removeMemory func()
 	// wait returns when everything that the broker started has ended.
 	wait func()
 	// temporary is the directory to remove at the end, "" when the data stays.
@@ -100,6 +102,7 @@ func (b *Broker) finish(how func(*node.Broker) error) error {
 		}()
 		b.err = wiring.AwaitShutdown(b.node, done)
 		b.web.Close()
+		b.removeMemory()
 		b.ended.Set(struct{}{})
 	})
 	return b.err

@@ -29,12 +29,16 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		return nil, err
 	}
 	o.Properties = properties
+	if o.Memory == 0 {
+		o.Memory = machine.MemoryLimit()
+	}
 	b := &Broker{}
 	if o.Dir == "" && o.Disk == nil {
 		if o.Dir, b.temporary, err = wiring.ChooseDir(o.Properties); err != nil {
 			return nil, err
 		}
 	}
+	b.removeMemory = wiring.AddBroker(o.Memory)
 	if b.web, err = o.startHTTP(); err == nil {
 		err = b.start(ctx, o)
 	}
@@ -43,6 +47,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	}
 	if err != nil {
 		b.web.Close()
+		b.removeMemory()
 		return nil, errors.Join(secrets.Hide(err), b.removeTemporary())
 	}
 	if err := b.prepare(ctx, o); err != nil {
@@ -71,9 +76,6 @@ func (o *Options) startHTTP() (*web.Server, error) {
 }
 
 func (b *Broker) start(ctx context.Context, o Options) (err error) {
-	if o.Memory == 0 {
-		o.Memory = machine.MemoryLimit()
-	}
 	var logged sync.Once
 	log := cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	blocked := func(reason string) {

@@ -43,7 +43,7 @@ var importRules = map[string][]string{
 	"net/ports":   {},
 
 	"node/catalog":          {"node/access", "node/host", "internal/base/ordered", "node/quota", "partition/batch", "net/wire"},
-	"node/group...":         {"internal/api/httpmember", "node/group...", "node/topology", "node/host", "internal/base/ordered", "partition/batch", "net/wire"},
+	"node/group...":         {"internal/api/httpmember", "internal/base/regexpcost", "node/group...", "node/topology", "node/host", "internal/base/ordered", "partition/batch", "net/wire"},
 	"node/internal/txn":     {"node/host", "internal/base/ordered", "partition/batch", "net/wire"},
 	"node/topology":         {"net/wire"},
 	"node/internal/share":   {"node/host", "partition/queue", "net/wire"},
@@ -113,7 +113,7 @@ var importRules = map[string][]string{
 	"node/internal/records":      feature("node/internal/admission", "node/internal/clientusage", "node/internal/batchorder", "node/internal/routelimit", "node/internal/transactions", "node/internal/schemalog", "node/schemas", "node/internal/txn", "net/server"),
 	"node/internal/shares":       feature("internal/api/httpmember", "node/internal/share", "net/server"),
 	"node/internal/security":     feature("node/login", "node/quota", "net/server", "internal/base/human", "internal/base/rollout"),
-	"node/internal/schemalog":    feature("internal/api/schemaaccess", "node/schemas", "node/internal/groups", "node/group"),
+	"node/internal/schemalog":    feature("internal/api/schemaaccess", "node/internal/checkbudget", "node/schemas", "node/internal/groups", "node/group"),
 	"node/internal/reassignment": feature("node/internal/balance", "internal/base/human"),
 	"node/internal/queues":       feature("node/internal/shares", "node/internal/deadletters", "node/internal/share"),
 	"node/internal/activity":     feature("node/internal/groups", "node/internal/records", "node/internal/telemetry"),
@@ -123,6 +123,7 @@ var importRules = map[string][]string{
 	"node/internal/imports":      feature(),
 	"node/internal/buckets":      feature("internal/storage/bucketio", "node/aside", "node/internal/copyguard", "internal/storage/retrying"),
 	"node/internal/copyguard":    {},
+	"node/internal/checkbudget":  {"node/host"},
 	"node/internal/routing":      feature("node/internal/buckets"),
 	"node/internal/tiering":      feature("node/internal/buckets"),
 	"node/internal/backup":       feature("internal/storage/bucketio", "node/internal/buckets", "node/internal/imports", "node/internal/tiering", "node/internal/transactions", "node/internal/schemalog", "node/schemas", "node/group"),
@@ -173,7 +174,7 @@ var importRules = map[string][]string{
 	"internal/backend/...": slices.Concat(belowBroker, []string{"internal/system/...", "node/host"}),
 	"internal/format/...": {
 		"internal/api/schemaaccess", "internal/format/...", "internal/system/...", "internal/table/...", "net/wire", "node/access", "node/schemas",
-		"internal/base/human",
+		"internal/base/human", "internal/base/regexpcost",
 	},
 	"internal/client/...": {
 		"internal/api/...", "internal/auth/...", "internal/base/...", "internal/client/...", "internal/format/...",

@@ -8,15 +8,15 @@ import (
 
 	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/types"
+
+	"millrace/internal/base/regexpcost"
 )
 
 const (
 	// maxPatternSteps limits the compilation of all constant regular expressions of a filter, or of one computed one.
 	maxPatternSteps = 400_000
-	// Compiling costs so much for each instruction, each Unicode class, and each range beyond ASCII that ignores case.
+	// instructionSteps is the cost of compiling one instruction.
 	instructionSteps = 40
-	classSteps       = 4000
-	foldedRangeSteps = 130_000
 	// At worst, matching runs each instruction for each byte. It seldom does, so a step stands for many of these.
 	visitsPerStep = 32
 	// maxUninterrupted is the number of such visits that may pass without a look at the context.
@@ -31,20 +31,11 @@ type pattern struct {
 	size int
 }
 
-var (
-	ignoresCase = regexp.MustCompile(`\(\?[a-zA-Z]*i`)
-	// wideRange matches the end of a range that may have thousands of letters, each of which the parser would fold.
-	wideRange = regexp.MustCompile(`-(\\x\{|[^\x00-\x{7ff}])`)
-	// narrowRange does so for up to two thousand.
-	narrowRange = regexp.MustCompile(`-(\\[0-7]|[\x80-\x{7ff}])`)
-)
-
 // compilePattern calls afford with the cost of each stage before it, and gives up if that returns false.
 func compilePattern(text string, afford func(steps int) bool) (pattern, error) {
-	steps := instructionSteps*len(text) + classSteps*(strings.Count(text, `\p`)+strings.Count(text, `\P`))
-	if len(text) <= maxPatternSteps/instructionSteps && ignoresCase.MatchString(text) {
-		steps += foldedRangeSteps * len(wideRange.FindAllStringIndex(text, -1))
-		steps += classSteps * len(narrowRange.FindAllStringIndex(text, -1))
+	steps := instructionSteps * len(text)
+	if steps <= maxPatternSteps {
+		steps += regexpcost.Classes(text)
 	}
 	if !afford(steps) {
 		return pattern{}, errLargePattern

@@ -30,6 +30,8 @@ type Registration struct {
 	ReuseDeletedID, MixedIndexes bool
 
 	Counting Counting
+
+	memo *memo
 }
 
 // verbatim returns the registration as a candidate that only its exact text matches.
@@ -56,7 +58,7 @@ func (s *Service) candidate(m *schemas.Image, subject string, r Registration, le
 	if conflict := m.ConflictingReferences(schemas.ContextOf(subject), c.References); conflict != nil && !lenient {
 		return c, nil, conflict
 	}
-	if parsed, err = s.parseNew(m, subject, c.Content, lenient); err != nil {
+	if parsed, err = s.parseNew(m, subject, c.Content, lenient, r.memo); err != nil {
 		return c, nil, err
 	}
 	// Normalization changes the indexes of messages that follow a declared map entry. Only a client that asks for it with a text, as
@@ -68,7 +70,7 @@ func (s *Service) candidate(m *schemas.Image, subject string, r Registration, le
 	switch {
 	case normalize:
 		c.Text = parsed.Normalized()
-		if parsed, err = s.parseNew(m, subject, c.Content, true); err != nil {
+		if parsed, err = s.parseNew(m, subject, c.Content, true, r.memo); err != nil {
 			return c, nil, err
 		}
 	case r.ID <= 0 || !storable(c.Content): // an import keeps its text
@@ -78,7 +80,7 @@ func (s *Service) candidate(m *schemas.Image, subject string, r Registration, le
 	if normalize {
 		c.Reorders = s.reorders(m, parsed)
 	}
-	c.Check = s.checker(m, parsed, asRefusal, r.Details)
+	c.Check = r.memo.checker(m, parsed, s.checker(m, parsed, asRefusal, r.Details))
 	return c, parsed, nil
 }
 
@@ -104,7 +106,9 @@ func (s *Service) SourceBytes(subject string, r Registration) int {
 	return bytes
 }
 
-func (s *Service) parseNew(m *schemas.Image, subject string, c schemas.Content, lenient bool) (schema.Schema, error) {
+func (s *Service) parseNew(
+	m *schemas.Image, subject string, c schemas.Content, lenient bool, memo *memo,
+) (schema.Schema, error) {
 	src, _, err := source(m, schemas.ContextOf(subject), c, lenient)
 	if err != nil {
 		return nil, err
@@ -112,17 +116,36 @@ func (s *Service) parseNew(m *schemas.Image, subject string, c schemas.Content, 
 	if countValues(src) > maxValues {
 		return nil, refuse(schemas.SchemaTooLarge, "Schema is too large: with its references it has more than %d values", maxValues)
 	}
-	parsed, err := formats.Parse(schema.Type(c.Type), src)
+	src.Offered = true
+	parsed, err := memo.parse(schema.Type(c.Type), src)
+	if errors.Is(err, schema.ErrTooCostly) && predatesCostLimits(m, subject) {
+		src.Stored, src.Offered = true, false
+		parsed, err = memo.parse(schema.Type(c.Type), src)
+	}
 	if err != nil && !lenient && schema.Type(c.Type) == schema.Avro && s.predatesChecks(m, subject) {
 		src.Stored = true
-		parsed, err = formats.Parse(schema.Avro, src)
+		parsed, err = memo.parse(schema.Avro, src)
 	}
-	if errors.Is(err, schema.ErrTooLarge) {
+	if errors.Is(err, schema.ErrTooLarge) || errors.Is(err, schema.ErrTooCostly) {
 		return nil, refuse(schemas.SchemaTooLarge, "Schema is too large: %v", err)
 	} else if err != nil {
 		return nil, refuse(schemas.InvalidSchema, "Invalid %.20s schema. Error: %v", c.Type, err)
 	}
 	return parsed, nil
+}
+
+// predatesCostLimits reports whether a subject's latest version is too costly for a new schema. Its serializers still
+// register it at each start, and its successor is as large.
+func predatesCostLimits(m *schemas.Image, subject string) bool {
+	latest, err := m.Version(subject, Latest, false)
+	if err != nil {
+		return false
+	}
+	src, _, err := source(m, latest.Context, latest.Content, false)
+	if err == nil {
+		_, err = formats.Parse(schema.Type(latest.Type), src)
+	}
+	return errors.Is(err, schema.ErrTooCostly)
 }
 
 // predatesChecks reports whether a subject's latest version is an Avro schema with names or defaults that only an earlier registry

@@ -77,8 +77,11 @@ func reservedFieldConflicts(m *schemas.Image, subject string, next schema.Schema
 	return reasons
 }
 
+// versionCheck returns the reasons why a new schema may not follow an earlier version.
+type versionCheck = func(schemas.Level, *schemas.Version) []string
+
 // checker returns the comparison of a new schema with an earlier version.
-func (s *Service) checker(m *schemas.Image, next schema.Schema, word wording, details bool) func(schemas.Level, *schemas.Version) []string {
+func (s *Service) checker(m *schemas.Image, next schema.Schema, word wording, details bool) versionCheck {
 	return func(level schemas.Level, v *schemas.Version) (reasons []string) {
 		if level == schemas.None {
 			return nil

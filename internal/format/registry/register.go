@@ -22,6 +22,7 @@ func (s *Service) Register(ctx context.Context, a Authorizer, name string, r Reg
 	if err := need.require(a); err != nil {
 		return Registered{}, err
 	}
+	r.memo = &memo{comparisons: map[comparison][]string{}}
 	var v *schemas.Version
 	var records []schemas.Record
 	var decidedOn *schemas.Image

@@ -23,6 +23,12 @@ var (
 	ErrHalfSurrogate = errors.New("a string has half a surrogate pair, which is no character")
 )
 
+// The index of one JSON text takes at most the memory limit divided by indexDivisor. A member has two entries in it.
+const (
+	indexDivisor       = 8
+	indexBytesPerValue = 32
+)
+
 var documents = sync.Pool{New: func() any { return &document.Document{Indexed: true} }}
 
 // ParseJSON parses one JSON value in UTF-8, and passes it to a function, which must not keep it. Its index takes up to
@@ -42,7 +48,11 @@ func ParseJSON(text []byte, use func(document.Value) error) error {
 
 // ReadJSON is ParseJSON with the memory reserved, so the function must not call Reserve.
 func ReadJSON(text []byte, use func(document.Value) error) error {
-	defer Reserve(document.IndexSize(text))()
+	size := document.IndexSize(text)
+	if size > MemoryShare(indexDivisor) && ExceedsValues(text, MemoryShare(indexDivisor)/indexBytesPerValue) {
+		return ConversionTooLarge()
+	}
+	defer Reserve(size)()
 	return ParseJSON(text, use)
 }
 

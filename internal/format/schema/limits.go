@@ -21,3 +21,9 @@ func ParsedCost(textBytes int) int { return ParsedBytesPerByte * min(textBytes, 
 
 // ErrTooLarge is wrapped by the error for a schema above MaxBytes.
 var ErrTooLarge = errors.New("schema too large")
+
+// ErrTooCostly is wrapped by the error for a new schema that would take too long to parse.
+var ErrTooCostly = errors.New("the schema is too expensive to compile for its size")
+
+// ErrInterrupted is the error of a validation whose Spend has returned false.
+var ErrInterrupted = errors.New("the validation was interrupted")

@@ -21,6 +21,18 @@ type Source struct {
 	// Stored marks a schema that a registry has already accepted. Checks that apply only to new schemas, such as that of Avro
 	// defaults, are skipped.
 	Stored bool
+	// Offered marks a text that comes from a client. The limits on the cost of parsing a new schema apply to it,
+	// even if Stored skips the other checks.
+	Offered bool
+}
+
+// Bytes returns the size of all texts.
+func (s Source) Bytes() int {
+	n := len(s.Text)
+	for _, i := range s.Imports {
+		n += len(i.Text)
+	}
+	return n
 }
 
 // Import is a resolved reference.
@@ -59,6 +71,8 @@ type Schema interface {
 
 	// Validate checks that the payload decodes completely. Like Decode and Encode, it takes bounded time and memory on any input.
 	Validate(payload []byte) error
+	// ValidateWithin is Validate on a budget that several payloads share.
+	ValidateWithin(payload []byte, spend Spend) error
 	// Decode converts a payload to JSON. For a JSON Schema, the payload need only be well-formed.
 	Decode(payload []byte, o Options) (json []byte, err error)
 	// Encode converts JSON to a payload. An error names the field.
@@ -66,6 +80,10 @@ type Schema interface {
 	// AppendValue is Encode for JSON that is already parsed, such as a part of a line. It appends the payload to b.
 	AppendValue(b []byte, v document.Value, o Options) ([]byte, error)
 }
+
+// Spend charges a validation to a budget, and returns false to end it with ErrInterrupted. A step applies one part of
+// the schema to one value. work estimates in nanoseconds what steps do not measure, such as patterns. It may be nil.
+type Spend = func(steps, work int) bool
 
 // Options adjust the conversion between payloads and JSON.
 type Options struct {

@@ -14,6 +14,8 @@ import (
 const (
 	// maxRemembered limits the parsed schemas that a Decoder keeps in memory.
 	maxRemembered = 64
+	// rememberedShare divides the memory limit into the limit on their size.
+	rememberedShare = 16
 	// maxConfirmedMisses limits the requests to the registry's leader for binary data that only looks like the wire format.
 	maxConfirmedMisses = 8
 	// textCopies is how often a response holds a decoded text.
@@ -49,6 +51,8 @@ type Decoder struct {
 	mu     sync.Mutex
 	found  map[use]result
 	misses int
+	// textBytes is the size of the schemas in found.
+	textBytes int
 	// unconfirmed is the error of the last miss if that was ErrUnconfirmed. A miss without confirmation then proves nothing.
 	unconfirmed error
 }
@@ -94,11 +98,23 @@ func (d *Decoder) Find(ctx context.Context, topic string, p Part, ref schemas.Re
 	if errors.Is(err, ErrUnconfirmed) {
 		d.unconfirmed = err
 	}
-	if d.found == nil || len(d.found) >= maxRemembered {
-		d.found = map[use]result{}
-	}
-	d.found[key] = result{s, err}
+	d.remember(key, result{s, err})
 	return s, err
+}
+
+// remember keeps a lookup. The registry's cache may have discarded its schema, so the Decoder has a limit of its own,
+// which the schemas of one key and one value may exceed.
+func (d *Decoder) remember(key use, r result) {
+	size := 0
+	if r.schema.Schema != nil {
+		size = len(r.schema.Canonical())
+	}
+	tooLarge := len(d.found) > 1 && d.textBytes+size > schema.MemoryShare(rememberedShare)/schema.ParsedBytesPerByte
+	if d.found == nil || len(d.found) >= maxRemembered || tooLarge {
+		d.found, d.textBytes = map[use]result{}, 0
+	}
+	d.found[key] = r
+	d.textBytes += size
 }
 
 // Decode converts a key or value to JSON. After an error other than ErrNoSchema, the result has its Frame.

@@ -1,8 +1,9 @@
 package wiring
 
 import (
-	"crypto/sha256"
-	"fmt"
+	"hash/maphash"
+	"math"
+	"slices"
 	"sync"
 
 	"millrace/internal/format/schema"
@@ -10,49 +11,89 @@ import (
 	"millrace/node"
 )
 
-// The cache of a schemaDecoder is emptied when it exceeds one of these limits.
+// The limits of a schemaDecoder's cache.
 const (
 	maxDecoderSchemas = 1000
-	maxDecoderBytes   = (64 << 20) / schema.ParsedBytesPerByte // of schema text
+	// defaultDecoderBytes is the limit on the texts without a memory limit.
+	defaultDecoderBytes = (64 << 20) / schema.ParsedBytesPerByte
 )
 
-// schemaDecoder parses schemas for validation on produce. Connections share its results.
+// schemaDecoder parses schemas for validation on produce. Connections share its results. Under a memory limit they ask
+// for a large schema with each batch, so a lookup must be cheap.
 type schemaDecoder struct {
 	mu     sync.Mutex
-	parsed map[[sha256.Size]byte]func() (schema.Schema, error)
+	parsed map[uint64]*decodedSchema
 	bytes  int
 	// memory is the broker's memory limit, if it is positive.
 	memory int64
 }
 
-// maxBytes returns the limit on the text of the cached schemas. Parsed, they take at most a sixteenth of the memory.
+type decodedSchema struct {
+	format string
+	source schema.Source
+	bytes  int
+	parse  func() (schema.Schema, error)
+}
+
+var decoderSeed = maphash.MakeSeed()
+
+// AddBroker sizes the process's budgets for decoding by a broker's memory limit, until remove is called.
+func AddBroker(memory int64) (remove func()) { return schema.AddBroker(memory) }
+
+// maxBytes returns the limit on the text of the cached schemas. Parsed, they take at most an eighth of the memory.
 func (d *schemaDecoder) maxBytes() int {
 	if d.memory <= 0 {
-		return maxDecoderBytes
+		return defaultDecoderBytes
 	}
-	return int(min(d.memory/16/schema.ParsedBytesPerByte, maxDecoderBytes))
+	return int(min(d.memory/8/schema.ParsedBytesPerByte, math.MaxInt32))
 }
 
 func (d *schemaDecoder) parse(s node.SchemaSource) (node.ParsedSchema, error) {
-	source, size := schema.Source{Text: s.Text, Stored: true}, len(s.Text)
-	h := sha256.New()
-	fmt.Fprintf(h, "%q%q", s.Type, s.Text)
+	source, key := schema.Source{Text: s.Text, Stored: true}, maphash.String(decoderSeed, s.Type)
+	key ^= maphash.String(decoderSeed, s.Text)
 	for _, i := range s.Imports {
 		source.Imports = append(source.Imports, schema.Import(i))
-		size += len(i.Text)
-		fmt.Fprintf(h, "%q%q", i.Name, i.Text)
+		key = 31*key + maphash.Comparable(decoderSeed, i)
 	}
-	key := [sha256.Size]byte(h.Sum(nil))
-
 	d.mu.Lock()
-	parse, ok := d.parsed[key]
-	if !ok {
-		if d.parsed == nil || len(d.parsed) >= maxDecoderSchemas || d.bytes+size > d.maxBytes() {
-			d.parsed, d.bytes = map[[sha256.Size]byte]func() (schema.Schema, error){}, 0
-		}
-		parse = sync.OnceValues(func() (schema.Schema, error) { return formats.Parse(schema.Type(s.Type), source) })
-		d.parsed[key], d.bytes = parse, d.bytes+size
+	entry := d.parsed[key]
+	if entry == nil || !entry.has(s.Type, source) {
+		entry = &decodedSchema{format: s.Type, source: source, bytes: source.Bytes()}
+		entry.parse = sync.OnceValues(func() (schema.Schema, error) { return formats.Parse(schema.Type(s.Type), source) })
+		d.add(key, entry)
 	}
 	d.mu.Unlock()
-	return parse()
+	return entry.parse()
+}
+
+func (e *decodedSchema) has(format string, source schema.Source) bool {
+	return e.format == format && e.source.Text == source.Text && slices.Equal(e.source.Imports, source.Imports)
+}
+
+// add makes room by discarding the largest schemas, so that they do not displace the small ones of others.
+func (d *schemaDecoder) add(key uint64, entry *decodedSchema) {
+	if d.parsed == nil || len(d.parsed) >= maxDecoderSchemas {
+		d.parsed, d.bytes = map[uint64]*decodedSchema{}, 0
+	}
+	d.discard(key)
+	// A schema that exceeds the limit by itself leaves a quarter to the others.
+	room := max(d.maxBytes()-entry.bytes, d.maxBytes()/4)
+	for d.bytes > room {
+		largest, bytes := key, -1
+		for k, e := range d.parsed {
+			if e.bytes > bytes {
+				largest, bytes = k, e.bytes
+			}
+		}
+		d.discard(largest)
+	}
+	d.parsed[key] = entry
+	d.bytes += entry.bytes
+}
+
+func (d *schemaDecoder) discard(key uint64) {
+	if old := d.parsed[key]; old != nil {
+		d.bytes -= old.bytes
+		delete(d.parsed, key)
+	}
 }

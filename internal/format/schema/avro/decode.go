@@ -36,8 +36,10 @@ const (
 func (s *parsed) Decode(payload []byte, o schema.Options) ([]byte, error) {
 	d := decoder{rest: payload, budget: budgetFor(payload), out: o.Document(payload), avroJSON: o.AvroJSON}
 	d.notesMaps, d.trials = o.NotesMaps, d.budget+defaultsBudget/2
-	d.memory.Begin(payload)
 	defer d.memory.Release()
+	if err := d.memory.Begin(payload); err != nil {
+		return nil, err
+	}
 	if err := d.decode(s.root, 0); err != nil {
 		return nil, err
 	}
@@ -47,7 +49,7 @@ func (s *parsed) Decode(payload []byte, o schema.Options) ([]byte, error) {
 	return d.out.Text, nil
 }
 
-// decode charges what the measurer does, so that a payload that passes validation is also shown.
+// decode charges what the measurer does, so that a payload that passes validation is also shown, memory permitting.
 func (d *decoder) decode(n *node, depth int) error {
 	if d.budget -= valueCost + n.logical.scale; d.budget < 0 {
 		return errExpansion
@@ -55,7 +57,9 @@ func (d *decoder) decode(n *node, depth int) error {
 	if depth >= maxValueDepth {
 		return errDepth
 	}
-	d.memory.Cover(d.out.Size() + memberBytes*len(d.members))
+	if err := d.memory.Cover(d.out.Size() + memberBytes*len(d.members)); err != nil {
+		return err
+	}
 	switch n.kind {
 	case kindNull:
 		d.out.AddNull()
@@ -142,6 +146,9 @@ func (d *decoder) text(n *node) (err error) {
 	} else {
 		data, err = d.prefixed()
 	}
+	if err == nil {
+		err = d.memory.CoverString(d.out.Size(), data, n.kind != kindString)
+	}
 	switch {
 	case err != nil:
 	case n.kind == kindString:
@@ -212,6 +219,9 @@ func (d *decoder) entries(n *node, depth int) error {
 	opened, first := d.out.Open(document.Object), len(d.members)
 	err := d.eachItem(func() error {
 		key, err := d.prefixed()
+		if err == nil {
+			err = d.memory.CoverString(d.out.Size(), key, false)
+		}
 		if err != nil {
 			return err
 		}

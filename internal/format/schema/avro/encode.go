@@ -108,7 +108,7 @@ func (s *parsed) AppendValue(b []byte, v document.Value, o schema.Options) ([]by
 	if err != nil && errors.Is(err, errManyDefaults) {
 		expanding.Lock()
 		defer expanding.Unlock()
-		e.maxOut = math.MaxInt
+		e.maxOut += min(schema.MaxConverted(), math.MaxInt-e.maxOut)
 		remarks, err = e.root(b, s.root, v, o.AvroJSON)
 	}
 	if err == nil && o.Remarks == nil {
@@ -119,6 +119,8 @@ func (s *parsed) AppendValue(b []byte, v document.Value, o schema.Options) ([]by
 	switch {
 	case err == nil:
 		return e.out, nil
+	case errors.Is(err, errManyDefaults):
+		return nil, schema.ConversionTooLarge()
 	case isFinal(err):
 		return nil, err
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"unicode/utf8"
+
+	"millrace/internal/format/schema"
 )
 
 // The memory that a conversion may take is proportional to its input, up to a limit. The costs are estimates in bytes.
@@ -56,9 +58,18 @@ type measurer struct {
 
 // Validate also refuses what the specification forbids, but the decoder can still show: invalid UTF-8, and values
 // outside their logical types.
-func (s *parsed) Validate(payload []byte) error {
-	m := measurer{rest: payload, budget: budgetFor(payload), validates: true}
-	if err := m.value(s.root, 0); err != nil {
+func (s *parsed) Validate(payload []byte) error { return s.ValidateWithin(payload, nil) }
+
+// ValidateWithin charges a payload when it is done, since its own budget ends it within a tenth of a second.
+func (s *parsed) ValidateWithin(payload []byte, spend schema.Spend) error {
+	const costPerStep = 4 * valueCost
+	budget := budgetFor(payload)
+	m := measurer{rest: payload, budget: budget, validates: true}
+	err := m.value(s.root, 0)
+	switch {
+	case spend != nil && !spend((budget-m.budget)/costPerStep, 0):
+		return schema.ErrInterrupted
+	case err != nil:
 		return err
 	}
 	return m.end()

@@ -10,8 +10,15 @@ import (
 	"millrace/internal/format/schema/protobuf"
 )
 
-// running holds a token for each parse in progress.
-var running = make(chan struct{}, 2)
+// smallSource is the size up to which a schema with its imports is small.
+const smallSource = 32 << 10
+
+// running and runningLarge hold a token for each parse in progress. Small schemas never wait for large ones, one of
+// which can take a second and 40 MiB.
+var (
+	running      = make(chan struct{}, 2)
+	runningLarge = make(chan struct{}, 1)
+)
 
 // Parse parses a schema. An empty type means Avro, as in the registry's API.
 func Parse(t schema.Type, source schema.Source) (schema.Schema, error) {
@@ -41,9 +48,13 @@ func parseAs(t schema.Type, source schema.Source) (schema.Schema, error) {
 }
 
 func guarded(parse func(schema.Source) (schema.Schema, error), source schema.Source) (s schema.Schema, err error) {
-	running <- struct{}{}
+	tokens := running
+	if source.Bytes() > smallSource {
+		tokens = runningLarge
+	}
+	tokens <- struct{}{}
 	defer func() {
-		<-running
+		<-tokens
 		if cause := recover(); cause != nil {
 			s, err = nil, fmt.Errorf("the parser failed on this schema: %v", cause)
 		}

@@ -5,8 +5,8 @@
 //
 // text.go reads the JSON and writes its canonical text (compact, in the given order) and its normalized text (sorted keys). The latter
 // is also the identity, so the order of keys does not make a new schema. prepare.go rewrites what generators produce and the library
-// would refuse. load.go applies the limits and resolves each $ref to the schema itself, an import or a metaschema that is built into
-// the library. Imports are read when they are first referred to.
+// would refuse. load.go and compile_cost.go apply the limits. The former resolves each $ref to the schema itself, an
+// import or a metaschema that is built into the library. Imports are read when they are first referred to.
 //
 // # Validation
 //

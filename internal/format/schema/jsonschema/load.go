@@ -36,6 +36,9 @@ type loader struct {
 	// resources has the locations of the subschemas with an identifier.
 	resources map[string]bool
 	compiler  *lib.Compiler
+	// limited applies the limits for a new schema. tooCostly is their error, which the library would turn into text.
+	limited   bool
+	tooCostly error
 	size
 }
 
@@ -45,6 +48,10 @@ type size struct {
 	objects               int
 	regular               int // the objects at places where the draft expects subschemas
 	refs                  map[string]bool
+	// subschemas counts what the library may compile. foreignNames has the lastToken of those that are not regular.
+	subschemas   int
+	foreignNames map[string]bool
+	patternSteps int64
 }
 
 func newLoader(imports []schema.Import) (*loader, error) {
@@ -52,7 +59,7 @@ func newLoader(imports []schema.Import) (*loader, error) {
 		return nil, fmt.Errorf("the schema has %d direct and indirect references, and the limit is %d", len(imports), schema.MaxImports)
 	}
 	l := &loader{byName: map[string]string{}, texts: map[string]string{}, imports: imports, aliased: map[string]bool{}}
-	l.refs, l.resources = map[string]bool{}, map[string]bool{}
+	l.refs, l.resources, l.foreignNames = map[string]bool{}, map[string]bool{}, map[string]bool{}
 	base, err := url.Parse(baseURL)
 	if err != nil {
 		return nil, err
@@ -128,7 +135,7 @@ func (l *loader) admit(address string, doc schemaText) error {
 	case min(len(l.refs), l.objects-l.regular)*l.objects > maxIndexCopies:
 		return errors.New(`the schema has too many targets of $ref for its size: move them to "definitions"`)
 	}
-	return nil
+	return l.checkCompileCost()
 }
 
 func (s *size) measure(value any) {
@@ -160,7 +167,7 @@ func (l *loader) compile(doc schemaText) ([]*lib.Schema, error) {
 	compiler.DefaultDraft(lib.Draft7)
 	compiler.UseLoader(l)
 	compiler.AssertFormat() // only so that all drafts keep the format's name: the validator does not check it
-	compiler.UseRegexpEngine((&patterns{compiled: map[string]*pattern{}}).compile)
+	compiler.UseRegexpEngine((&patterns{compiled: map[string]*pattern{}, afford: l.affordPattern}).compile)
 	if err := compiler.AddResource(rootURL, doc.value); err != nil {
 		return nil, l.explain(err)
 	}
@@ -193,6 +200,9 @@ func (l *loader) resourceOf(s *lib.Schema) (*lib.Schema, error) {
 
 // explain rewrites an error of the compiler in the user's terms.
 func (l *loader) explain(err error) error {
+	if l.tooCostly != nil {
+		return l.tooCostly
+	}
 	switch e := err.(type) {
 	case *lib.LoadURLError:
 		return fmt.Errorf("cannot resolve the $ref %s: %w", show(l.path(e.URL)), e.Err)

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"millrace/internal/format/schema"
 )
 
 // workPerCheck is how much work is done between looks at the clock, in steps or bytes.
@@ -19,6 +21,9 @@ type meter struct {
 	limit       time.Duration
 	// deadline is set at the first look at the clock, which most records never need.
 	deadline time.Time
+	// spend is the budget of the record's batch, or nil. unspent is the value of steps when it was last charged.
+	spend   schema.Spend
+	unspent int
 }
 
 // exhausted is the panic that ends a metered run.
@@ -35,8 +40,9 @@ func (m *meter) run(steps int, limit time.Duration, f func()) (err error) {
 			err = fmt.Errorf("the JSON Schema validator failed: %v", p)
 		}
 	}()
-	*m = meter{steps: steps, limit: limit}
+	*m = meter{steps: steps, limit: limit, spend: m.spend, unspent: steps}
 	f()
+	m.chargeBatch()
 	return nil
 }
 
@@ -48,8 +54,17 @@ func (m *meter) charge(steps, work int) {
 	}
 }
 
+// chargeBatch passes on what has been done since its last call.
+func (m *meter) chargeBatch() {
+	steps, work := m.unspent-m.steps, m.work
+	m.unspent, m.work = m.steps, 0
+	if m.spend != nil && !m.spend(steps, work) {
+		panic(exhausted{schema.ErrInterrupted})
+	}
+}
+
 func (m *meter) checkBudget() {
-	m.work = 0
+	m.chargeBatch()
 	if m.deadline.IsZero() {
 		m.deadline = time.Now().Add(m.limit)
 	}

@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"regexp"
 	"regexp/syntax"
+	"strings"
 	"time"
 
 	"github.com/dlclark/regexp2/v2"
 	lib "github.com/santhosh-tekuri/jsonschema/v6"
+
+	"millrace/internal/base/regexpcost"
 )
 
 const (
@@ -22,6 +25,8 @@ const (
 type patterns struct {
 	compiled map[string]*pattern
 	size     int
+	// afford is asked for the steps of parsing each pattern.
+	afford func(steps int) error
 }
 
 // pattern is a regular expression whose matches stop when a meter runs out. One of the two engines is set.
@@ -44,6 +49,9 @@ func (ps *patterns) compile(source string) (lib.Regexp, error) {
 	if ps.size > maxPatternSize {
 		return nil, tooLarge
 	}
+	if err := ps.afford(parsingSteps(source)); err != nil {
+		return nil, err
+	}
 	p := &pattern{source: source, size: 10 * len(source)}
 	tree, err := syntax.Parse(source, syntax.Perl)
 	if err == nil {
@@ -62,6 +70,11 @@ func (ps *patterns) compile(source string) (lib.Regexp, error) {
 	}
 	ps.compiled[source] = p
 	return p, nil
+}
+
+// parsingSteps is regexpcost.Classes, with the wide range that withUnicodeSpaces makes of each \S.
+func parsingSteps(source string) int {
+	return regexpcost.Classes(strings.ReplaceAll(source, `\S`, `!-\x{10FFFF}`))
 }
 
 func compileBacktracking(source string) (*regexp2.Regexp, error) {
@@ -103,7 +116,9 @@ func (p *pattern) MatchString(s string) (matched bool) {
 func (p *pattern) matches(m *meter, text []byte) bool {
 	if p.backtracking != nil {
 		m.charge(1, workPerCheck)
+		began := time.Now()
 		matched, err := p.backtracking.MatchString(string(text))
+		m.charge(0, int(min(time.Since(began), backtrackTimeout))) // only the clock shows how far it has backtracked
 		if err != nil {
 			panic(exhausted{fmt.Errorf("the pattern %s backtracks too much on the string %s",
 				show(p.source), show(string(text)))})

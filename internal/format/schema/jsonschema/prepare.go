@@ -73,9 +73,9 @@ func (p *preparer) subschema(value any, s scope) {
 			p.subschema(item, s.below(strconv.Itoa(i)))
 		}
 	case bool:
-		p.count(s)
+		p.countSubschema(s)
 	case map[string]any:
-		p.count(s)
+		p.countSubschema(s)
 		if p.located += len(s.pointer); p.located > maxLocationBytes {
 			return // admit refuses the schema
 		}
@@ -88,6 +88,14 @@ func (p *preparer) subschema(value any, s scope) {
 		for _, key := range sortedKeys(v) {
 			p.keyword(key, v[key], s)
 		}
+	}
+}
+
+func (p *preparer) countSubschema(s scope) {
+	p.count(s)
+	p.subschemas++
+	if s.foreign {
+		p.foreignNames[lastToken(s.pointer)] = true
 	}
 }
 

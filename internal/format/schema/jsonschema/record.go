@@ -29,8 +29,10 @@ const (
 
 var errNoCause = errors.New("$: the record does not match the schema, and is too complex to locate the cause")
 
-func (s *parsed) Validate(payload []byte) error {
-	return schema.ReadJSON(payload, s.validate)
+func (s *parsed) Validate(payload []byte) error { return s.ValidateWithin(payload, nil) }
+
+func (s *parsed) ValidateWithin(payload []byte, spend schema.Spend) error {
+	return schema.ReadJSON(payload, func(record document.Value) error { return s.validateWithin(record, spend) })
 }
 
 func (s *parsed) Encode(text []byte, o schema.Options) ([]byte, error) {
@@ -70,13 +72,16 @@ func pathOfHalfSurrogate(v document.Value) []string {
 	return nil
 }
 
-// validate first only decides, which allocates nothing. It looks for the reasons in a second run.
-func (s *parsed) validate(record document.Value) error {
+func (s *parsed) validate(record document.Value) error { return s.validateWithin(record, nil) }
+
+// validateWithin first only decides, which allocates nothing. It looks for the reasons in a second run.
+func (s *parsed) validateWithin(record document.Value, spend schema.Spend) error {
 	if err := checkLimits(record); err != nil {
 		return err
 	}
 	v := newValidator()
 	defer v.release()
+	v.spend = spend
 	steps, valid := min(baseSteps+stepsPerByte*len(record.Raw()), maxSteps), false
 	if err := v.run(steps, timeLimit, func() { valid = v.check(s.rule, record, nil) }); err != nil || valid {
 		return err

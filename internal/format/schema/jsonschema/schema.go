@@ -41,6 +41,7 @@ func Parse(source schema.Source) (schema.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
+	l.limited = source.Offered || !source.Stored
 	roots, err := l.compile(doc)
 	if err != nil {
 		return nil, err

@@ -63,8 +63,10 @@ func (s *parsed) Decode(payload []byte, o schema.Options) (_ []byte, err error) 
 func (s *parsed) toJSON(m protoreflect.MessageDescriptor, data []byte, o schema.Options) ([]byte, error) {
 	d := decoders.Get().(*decoder)
 	*d = decoder{parsed: s, out: o.Document(data), jsonNames: o.JSONNames, stack: d.stack[:0]}
-	d.memory.Begin(data)
 	defer d.release()
+	if err := d.memory.Begin(data); err != nil {
+		return nil, err
+	}
 	d.stack = append(d.stack, occurrence{data: data})
 	if e := d.message(s.viewOf(m), d.stack, nil); e != nil {
 		return nil, e.within(m)
@@ -102,7 +104,9 @@ func (d *decoder) charge(cost int) *fieldError {
 	if d.cost += cost; d.cost > maxDecodeCost {
 		return failure("converting the payload to JSON would take more than %d MiB", maxDecodeCost>>20)
 	}
-	d.memory.Cover(d.out.Size() + occurrenceBytes*len(d.stack))
+	if err := d.memory.Cover(d.out.Size() + occurrenceBytes*len(d.stack)); err != nil {
+		return &fieldError{err: err}
+	}
 	return nil
 }
 
@@ -149,7 +153,9 @@ func (d *decoder) split(m *messageView, parts []occurrence) ([]occurrence, *fiel
 				inOneofs++
 			}
 			d.stack = append(d.stack, o)
-			d.memory.Cover(occurrenceBytes * len(d.stack))
+			if err := d.memory.Cover(occurrenceBytes * len(d.stack)); err != nil {
+				return nil, &fieldError{err: err}
+			}
 		}
 	}
 	all := d.stack[base:]

@@ -77,6 +77,9 @@ func (d *decoder) scalar(f *fieldView, data []byte) *fieldError {
 }
 
 func (d *decoder) text(data []byte) *fieldError {
+	if err := d.memory.CoverString(d.out.Size(), data, false); err != nil {
+		return &fieldError{err: err}
+	}
 	text, valid := document.AppendQuoted(d.out.Text, data, document.Minimal)
 	if !valid {
 		return failure("the string is not valid UTF-8")

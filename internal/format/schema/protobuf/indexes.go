@@ -40,7 +40,10 @@ func (r reading) checkAmbiguity(mixedIndexes bool) error {
 //
 // They count the messages that the text declares. Confluent's Go serializer also counts the entries of map fields, and its
 // JavaScript serializer leaves out declared ones. Their reading is used only if the data fits it better than the text's.
-func (s *parsed) messageOf(payload []byte) (reading, error) {
+func (s *parsed) messageOf(payload []byte) (reading, error) { return s.meteredMessageOf(payload, nil) }
+
+// meteredMessageOf is messageOf, and charges each reading that it tries.
+func (s *parsed) meteredMessageOf(payload []byte, spend schema.Spend) (reading, error) {
 	path, data, err := readIndexes(payload, make([]int64, 0, 4))
 	if err != nil {
 		return reading{}, err
@@ -58,9 +61,9 @@ func (s *parsed) messageOf(payload []byte) (reading, error) {
 		r.rival = others[0]
 		return r, err
 	}
-	best := s.fitOf(declared, data)
+	best := s.fitOf(declared, data, spend)
 	for _, m := range others {
-		if fit := s.fitOf(m, data); fit > best {
+		if fit := s.fitOf(m, data, spend); fit > best {
 			r, best = reading{message: m, data: data}, fit
 		} else if fit == best {
 			r.rival = m
@@ -77,8 +80,8 @@ const (
 	exactFit
 )
 
-func (s *parsed) fitOf(m protoreflect.MessageDescriptor, data []byte) int {
-	w := walker{extensions: s.types}
+func (s *parsed) fitOf(m protoreflect.MessageDescriptor, data []byte, spend schema.Spend) int {
+	w := walker{extensions: s.types, spend: spend}
 	switch {
 	case m == nil:
 		return noMessage

@@ -31,6 +31,7 @@ type walker struct {
 	cost       int
 	messages   int
 	sawUnknown bool
+	spend      schema.Spend
 }
 
 // fieldError is an error inside the fields of path, which lists the innermost first.
@@ -60,6 +61,10 @@ func (e *fieldError) within(m protoreflect.MessageDescriptor) error {
 func (w *walker) message(m protoreflect.MessageDescriptor, data []byte, depth int) *fieldError {
 	if depth > schema.MaxNesting {
 		return &fieldError{err: fmt.Errorf("messages are nested more than %d deep", schema.MaxNesting)}
+	}
+	// A group's bytes are read again for each group around it, so the bytes count at each level.
+	if w.spend != nil && !w.spend(1, len(data)) {
+		return &fieldError{err: schema.ErrInterrupted}
 	}
 	w.enter(m)
 	required := m.RequiredNumbers()
