@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -11,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/topicname"
+	"millrace/internal/client/logread"
 )
 
 // The headers of a dead letter (KIP-1191), and the prefix that the broker adds to such headers of the record itself.
@@ -79,27 +78,13 @@ func (k Client) fetchOnce(ctx context.Context, t kadm.TopicDetail, index int32, 
 	if leaderless(t.Partitions[index]) {
 		return nil, 0, TopicError{Topic: t.Topic, Err: kerr.LeaderNotAvailable}
 	}
-	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = index, offset, 1<<20
-	q := NewFetchRequest(ctx)
-	q.MinBytes, q.MaxWaitMillis = 1, 500
-	q.Topics = []kmsg.FetchRequestTopic{{Topic: t.Topic, TopicID: t.ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	a, err := q.RequestWith(ctx, k.Kafka.Broker(int(t.Partitions[index].Leader)))
-	if err == nil {
-		err = kerr.ErrorForCode(a.ErrorCode)
-	}
+	r := logread.Reader{Client: k.Kafka, Topic: t.Topic, ID: t.ID}
+	r.Leaders = map[int32]int32{index: t.Partitions[index].Leader}
+	records, next, err := r.Next(ctx, index, offset)
 	if err != nil {
-		return nil, 0, fmt.Errorf("reading %s-%d: %w", t.Topic, index, err)
+		return nil, 0, ReadError(t.Topic, err)
 	}
-	if len(a.Topics) == 0 || len(a.Topics[0].Partitions) == 0 { // throttled
-		return nil, offset, nil
-	}
-	got, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Topic: t.Topic, Partition: index, Offset: offset},
-		&a.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-	if got.Err != nil {
-		return nil, 0, TopicError{Topic: t.Topic, Err: got.Err}
-	}
-	return got.Records, next, nil
+	return records, next, nil
 }
 
 // fetchExisting is fetchOnce for an offset that may be outside the log. Only then is the next offset the same.

@@ -16,6 +16,7 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/logread"
 )
 
 // LedgerTopic records what each owner has declared and created.
@@ -39,7 +40,6 @@ var claimTypes = []string{recordOwn, recordNamed, recordDropped}
 
 const (
 	ledgerBatchBytes = 256 << 10
-	ledgerFetchBytes = 8 << 20
 	ledgerReplicas   = 3
 )
 
@@ -198,15 +198,20 @@ func (c *Cluster) fetchLedger(ctx context.Context, l *ledger) error {
 	l.exists = true
 	leader := c.Admin.Kafka.Broker(int(t.Partitions[i].Leader))
 	// Unlike a fetch, ListOffsets fails while a new leader's high watermark is behind.
-	start, err := ledgerOffset(ctx, leader, -2)
+	start, err := ledgerOffset(ctx, leader, logread.LogStart)
 	if err != nil {
 		return err
 	}
-	end, err := ledgerOffset(ctx, leader, -1)
-	for err == nil && start < end {
-		start, err = l.fetch(ctx, leader, t.TopicID, clusterID(m), start)
+	end, err := ledgerOffset(ctx, leader, logread.LogEnd)
+	if err != nil {
+		return err
 	}
-	return err
+	r := logread.Reader{Client: c.Admin.Kafka, Topic: LedgerTopic, ID: t.TopicID}
+	r.Leaders = map[int32]int32{0: t.Partitions[i].Leader}
+	return r.Read(ctx, []logread.Range{{From: start, To: end}}, logread.Options{}, func(records []*kgo.Record) error {
+		l.load(records, clusterID(m))
+		return nil
+	})
 }
 
 func ledgerOffset(ctx context.Context, leader *kgo.Broker, timestamp int64) (int64, error) {
@@ -224,23 +229,9 @@ func ledgerOffset(ctx context.Context, leader *kgo.Broker, timestamp int64) (int
 	return a.Topics[0].Partitions[0].Offset, kerr.ErrorForCode(a.Topics[0].Partitions[0].ErrorCode)
 }
 
-// fetch adds the records of one response, and returns the next offset. It skips what it cannot parse.
-func (l *ledger) fetch(ctx context.Context, leader *kgo.Broker, topicID [16]byte, cluster string, offset int64) (int64, error) {
-	p := kmsg.NewFetchRequestTopicPartition()
-	p.FetchOffset, p.PartitionMaxBytes = offset, ledgerFetchBytes
-	q := kmsg.NewPtrFetchRequest()
-	q.MaxBytes, q.MinBytes, q.MaxWaitMillis = ledgerFetchBytes, 1, 500
-	q.Topics = []kmsg.FetchRequestTopic{{Topic: LedgerTopic, TopicID: topicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	a, err := q.RequestWith(ctx, leader)
-	if err == nil {
-		err = kerr.ErrorForCode(a.ErrorCode)
-	}
-	if err != nil || len(a.Topics) == 0 || len(a.Topics[0].Partitions) == 0 { // a throttled response is empty
-		return offset, err
-	}
-	options := kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: LedgerTopic}
-	fetched, next := kgo.ProcessFetchPartition(options, &a.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-	for _, r := range fetched.Records {
+// load adds records of the topic. It skips what it cannot parse.
+func (l *ledger) load(records []*kgo.Record, cluster string) {
+	for _, r := range records {
 		var key recordKey
 		if json.Unmarshal(r.Key, &key) != nil {
 			continue
@@ -253,7 +244,6 @@ func (l *ledger) fetch(ctx context.Context, leader *kgo.Broker, topicID [16]byte
 			delete(l.records, key)
 		}
 	}
-	return next, fetched.Err
 }
 
 // createLedger overrides every broker default that could make the topic reject or lose records, since files can change those.

@@ -2,8 +2,8 @@
 //
 // # Reading
 //
-// A [Search] sends its own Fetch requests through the caller's client, so the user's ACLs and quotas apply and no group is joined.
-// The range of each partition is fixed when the search opens, which is why an empty topic answers at once.
+// A [Search] fetches with package logread through the caller's client, so the user's ACLs and quotas apply and no group
+// is joined. The range of each partition is fixed when the search opens, so an empty topic answers at once.
 //
 // Kafka can only read forward. A search therefore works in rounds: it reads a window of each partition, and merges the matches by
 // timestamp. For "newest first" the windows move backward. They start at the size of one page and grow to a round of about 32 MiB.

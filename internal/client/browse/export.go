@@ -10,17 +10,17 @@ import (
 	"regexp"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/client/admin"
+	"millrace/internal/client/logread"
+	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
 	"millrace/internal/system/ctxtime"
 )
-
-// exportPatience is how long an export may make no progress, which suffices for a failover or a slow object store.
-const exportPatience = time.Minute
 
 // Export writes every match as a line of serde.JSONRecord, in each partition's order. The query must read forward.
 // There is no Budget, so every export takes a slot. It holds one Fetch response of each broker at a time. mayExist
@@ -36,7 +36,7 @@ func (s *Search) Export(ctx context.Context, mayExist func(error) bool, write fu
 	if err := s.endAtTransactions(ctx); err != nil {
 		return err
 	}
-	s.source.committed = true
+	s.source.Committed = true
 	if err := s.slots.take(ctx); err != nil {
 		return err
 	}
@@ -46,12 +46,15 @@ func (s *Search) Export(ctx context.Context, mayExist func(error) bool, write fu
 	}
 	printer := &Printer{Query: &s.Query, Decoder: s.decoder, Write: write, Workers: maxWorkers}
 	printer.Render = func(b []byte, r *kgo.Record, reader *serde.Reader) ([]byte, func(), error) {
+		if err := checkExportable(r); err != nil {
+			return b, nil, err
+		}
 		key, value := s.exported(ctx, reader, r, serde.Key, mayExist), s.exported(ctx, reader, r, serde.Value, mayExist)
 		return append(serde.AppendJSONRecord(b, r, &key, &value), '\n'), nil, nil
 	}
 	advanced := time.Now()
 	for open := unfinished(s.scans); len(open) > 0; open = unfinished(open) {
-		responses, retry := s.source.fetch(ctx, open, partitionBytes), false
+		responses, retry := s.source.fetch(ctx, open, logread.PartitionBytes), false
 		for _, c := range open {
 			before := c.next
 			err := s.exportResponse(ctx, c, responses[c.partition], printer)
@@ -66,7 +69,7 @@ func (s *Search) Export(ctx context.Context, mayExist func(error) bool, write fu
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if time.Since(advanced) > exportPatience {
+		if time.Since(advanced) > logread.Patience {
 			return s.unreadable(open[0].partition)
 		}
 		if !retry {
@@ -106,7 +109,7 @@ func (s *Search) endAtTransactions(ctx context.Context) (err error) {
 			ends[c.partition] = c.high
 		}
 	}
-	s.heldBack, err = AwaitTransactions(ctx, s.source.client, s.Topic, ends, time.Now().Add(TransactionWait))
+	s.heldBack, err = AwaitTransactions(ctx, s.source.Client, s.Topic, ends, time.Now().Add(TransactionWait))
 	for _, c := range s.scans {
 		if stable, open := s.heldBack[c.partition]; open {
 			c.high = max(stable, c.low)
@@ -126,13 +129,13 @@ func (s *Search) OpenTransactions(ctx context.Context) (map[int32]int64, error) 
 		partitions = append(partitions, c.partition)
 	}
 	reader := s.source
-	reader.committed = false
-	ends, err := reader.offsets(ctx, partitions, logEnd)
+	reader.Committed = false
+	ends, err := reader.offsets(ctx, partitions, logread.LogEnd)
 	if err != nil {
 		return nil, err
 	}
-	reader.committed = true
-	stable, err := reader.offsets(ctx, partitions, logEnd)
+	reader.Committed = true
+	stable, err := reader.offsets(ctx, partitions, logread.LogEnd)
 	maps.DeleteFunc(stable, func(partition int32, offset int64) bool { return offset >= ends[partition] })
 	return stable, err
 }
@@ -144,10 +147,12 @@ func unfinished(scans []*scan) []*scan {
 
 // exportResponse writes the matches of one partition's part of a response.
 func (s *Search) exportResponse(ctx context.Context, c *scan, f fetched, printer *Printer) error {
-	if f.stalled() {
+	if f.Stalled() {
 		return kerr.LeaderNotAvailable
 	}
-	records, next, err := s.source.records(f.data, c.next)
+	d := s.source.newDecoder(ctx)
+	defer d.Release()
+	records, next, err := s.source.records(d, f, c.next)
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		return &admin.Error{Kind: admin.Rejected, Hint: "export from a later offset or time",
 			Message: fmt.Sprintf("offset %d of partition %d was deleted during the export", c.next, c.partition)}
@@ -172,12 +177,31 @@ func (s *Search) relocate(ctx context.Context) error {
 }
 
 func (s *Search) unreadable(partition int32) error {
-	return unavailable(s.Topic, partition, "try again, or export the other partitions one by one")
+	return admin.PartitionUnavailable(s.Topic, partition, "try again, or export the other partitions one by one")
 }
 
-func unavailable(topic string, partition int32, hint string) error {
-	return &admin.Error{Kind: admin.Timeout, Hint: hint,
-		Message: fmt.Sprintf("partition %d of %s is unavailable", partition, topic)}
+// checkExportable refuses a record whose line a broker has no memory for.
+func checkExportable(r *kgo.Record) error {
+	if size(r) < logread.PartitionBytes {
+		return nil
+	}
+	var texts [][]byte
+	add := func(data []byte) {
+		if utf8.Valid(data) { // the rest is written in base64
+			texts = append(texts, data)
+		}
+	}
+	add(r.Key)
+	add(r.Value)
+	for _, h := range r.Headers {
+		add([]byte(h.Key))
+		add(h.Value)
+	}
+	if schema.FitsAsStrings(texts...) {
+		return nil
+	}
+	return &admin.Error{Kind: admin.Rejected, Hint: "export it with `millrace consume --json`",
+		Message: fmt.Sprintf("offset %d of partition %d: %v", r.Offset, r.Partition, schema.ConversionTooLarge())}
 }
 
 // maxExportedText keeps a line with its decoded forms below the longest that produce reads.
@@ -197,6 +221,10 @@ func (s *Search) exported(
 	case read.Err == nil && len(read.JSON) <= maxExportedText:
 		return read.Decoded
 	case read.Err == nil || (read.Err != serde.ErrNoSchema && mayExist(read.Err)):
+		if len(read.JSON) > maxExportedText { // the line may wait long for its turn
+			read.Document.Reset()
+			read.JSON = nil
+		}
 		return serde.Undecoded(read.Frame)
 	}
 	return serde.Decoded{}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/client/admin"
+	"millrace/internal/client/logread"
 )
 
 // ErrDeleted means that offsets were deleted before a reader reached them.
@@ -21,7 +22,7 @@ var ErrDeleted = errors.New("the records were deleted before they were read")
 func SkipGaps(
 	ctx context.Context, client *kgo.Client, topic string, committed bool, positions, ends map[int32]int64,
 ) map[int32]error {
-	s, failed := &source{client: client, topic: topic, committed: committed}, map[int32]error{}
+	s, failed := newSource(client, topic, committed), map[int32]error{}
 	if err := s.locate(ctx); err != nil {
 		for p := range ends {
 			failed[p] = err
@@ -33,7 +34,7 @@ func SkipGaps(
 		open = append(open, &scan{partition: p, next: positions[p], to: end})
 	}
 	// The first fetch asks for one batch, since most partitions have a record there.
-	for recordBytes := int64(0); len(open) > 0; recordBytes = partitionBytes {
+	for recordBytes := int64(0); len(open) > 0; recordBytes = logread.PartitionBytes {
 		responses := s.fetch(ctx, open, recordBytes)
 		var inGap []*scan
 		for _, c := range open {
@@ -52,12 +53,14 @@ func SkipGaps(
 
 // skipGap advances a scan up to its next record, and reports whether the gap may continue after the response.
 func (s *source) skipGap(ctx context.Context, c *scan, f fetched) (more bool, _ error) {
-	if f.data == nil {
+	if f.Data == nil {
 		return false, cmp.Or(ctx.Err(), error(kerr.LeaderNotAvailable))
 	}
-	records, next, err := s.records(f.data, c.next)
+	d := s.newDecoder(ctx)
+	defer d.Release()
+	records, next, err := s.records(d, f, c.next)
 	if errors.Is(err, kerr.OffsetOutOfRange) {
-		starts, _ := s.offsets(ctx, []int32{c.partition}, logStart) // without it, the fetch's error stands
+		starts, _ := s.offsets(ctx, []int32{c.partition}, logread.LogStart) // without it, the fetch's error stands
 		if start := starts[c.partition]; start > c.next {
 			c.next, err = start, ErrDeleted
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/client/admin"
+	"millrace/internal/client/logread"
 	"millrace/internal/system/ctxtime"
 )
 
@@ -159,7 +160,7 @@ func (s *Search) prepareRetry(ctx context.Context, failed []*scan) error {
 	if err := s.source.locate(ctx); err != nil {
 		return err
 	}
-	starts, err := s.source.offsets(ctx, partitions, logStart)
+	starts, err := s.source.offsets(ctx, partitions, logread.LogStart)
 	for _, c := range failed {
 		if start := starts[c.partition]; start > c.next {
 			c.low = min(start, c.high)
@@ -171,10 +172,12 @@ func (s *Search) prepareRetry(ctx context.Context, failed []*scan) error {
 
 // examine advances a window by one response, and keeps the matches that will be reported first.
 func (s *Search) examine(ctx context.Context, c *scan, f fetched, keep int) (o outcome) {
-	if f.stalled() {
+	if f.Stalled() {
 		return outcome{err: kerr.LeaderNotAvailable}
 	}
-	records, next, err := s.source.classify(f, c.next)
+	d := s.source.newDecoder(ctx)
+	defer d.Release()
+	records, next, err := s.source.classify(d, f, c.next)
 	if err != nil {
 		return outcome{err: admin.TopicError{Topic: s.Topic, Err: err}}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"millrace/internal/client/admin"
 	"millrace/internal/client/filter"
+	"millrace/internal/client/logread"
 	"millrace/internal/format/serde"
 )
 
@@ -144,7 +145,7 @@ type Search struct {
 // Open determines the offsets to search. The client must stay open while the search is used.
 func Open(ctx context.Context, client *kgo.Client, d *serde.Decoder, slots Slots, q Query) (*Search, error) {
 	s := &Search{Query: q, decoder: d, slots: slots}
-	s.source = source{client: client, topic: q.Topic, committed: q.Committed}
+	s.source = *newSource(client, q.Topic, q.Committed)
 	if q.Cursor != nil {
 		s.totals = *q.Cursor
 	}
@@ -190,14 +191,14 @@ func Open(ctx context.Context, client *kgo.Client, d *serde.Decoder, slots Slots
 func (s *Search) adoptTopic() error {
 	switch {
 	case s.totals.TopicID == [16]byte{}:
-		s.totals.Partitions = int64(len(s.source.leaders))
-	case s.totals.TopicID == s.source.id:
+		s.totals.Partitions = int64(len(s.source.Leaders))
+	case s.totals.TopicID == s.source.ID:
 	case s.Start == End:
 		s.totals.Positions, s.totals.Partitions, s.replaced = nil, 0, true
 	default:
 		return s.source.errReplaced()
 	}
-	s.totals.TopicID = s.source.id
+	s.totals.TopicID = s.source.ID
 	return nil
 }
 
@@ -230,7 +231,7 @@ func (s *Search) partitions() []int32 {
 	if s.Partitions != nil {
 		return s.Partitions
 	}
-	return slices.Sorted(maps.Keys(s.source.leaders))
+	return slices.Sorted(maps.Keys(s.source.Leaders))
 }
 
 // bounds returns the first and the end offsets of the partitions that are available.
@@ -239,13 +240,13 @@ func (s *Search) bounds(ctx context.Context) (starts, ends map[int32]int64, err 
 		return nil, nil, err
 	}
 	for _, p := range s.Partitions {
-		if _, ok := s.source.leaders[p]; !ok {
-			return nil, nil, admin.NoPartition(s.Topic, p, len(s.source.leaders))
+		if _, ok := s.source.Leaders[p]; !ok {
+			return nil, nil, admin.NoPartition(s.Topic, p, len(s.source.Leaders))
 		}
 	}
-	if starts, err = s.source.offsets(ctx, s.partitions(), logStart); err == nil {
+	if starts, err = s.source.offsets(ctx, s.partitions(), logread.LogStart); err == nil {
 		// A leader that hangs has already cost one timeout, and is not asked again.
-		ends, err = s.source.offsets(ctx, slices.Sorted(maps.Keys(starts)), logEnd)
+		ends, err = s.source.offsets(ctx, slices.Sorted(maps.Keys(starts)), logread.LogEnd)
 	}
 	return starts, ends, err
 }

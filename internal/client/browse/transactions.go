@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/client/admin"
+	"millrace/internal/client/logread"
 	"millrace/internal/system/ctxtime"
 )
 
@@ -22,13 +23,13 @@ const TransactionWait = 3 * time.Second
 func AwaitTransactions(
 	ctx context.Context, client *kgo.Client, topic string, ends map[int32]int64, deadline time.Time,
 ) (map[int32]int64, error) {
-	s := &source{client: client, topic: topic, committed: true}
+	s := newSource(client, topic, true)
 	waiting := slices.Sorted(maps.Keys(ends))
 	for len(waiting) > 0 {
 		if err := s.locate(ctx); err != nil {
 			return nil, err
 		}
-		stable, err := s.offsets(ctx, waiting, logEnd)
+		stable, err := s.offsets(ctx, waiting, logread.LogEnd)
 		if err != nil {
 			return nil, err
 		}

@@ -12,6 +12,8 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/logread"
+	"millrace/partition/batch"
 )
 
 // AsideCopy is a copy of a partition that a broker has set aside, with its reader.
@@ -71,7 +73,8 @@ func (s *asideScan) run(ctx context.Context, next, end int64) error {
 		return err
 	}
 	s.parts, s.pages = listed.Parts, map[int]*adminapi.CopyPage{}
-	decompressor := kgo.DefaultDecompressor()
+	decoder := logread.NewDecoder(ctx, nil, logread.DecompressedBytes)
+	defer decoder.Release()
 	for next < end {
 		page, until, err := s.pageAt(ctx, next)
 		if err != nil {
@@ -81,7 +84,7 @@ func (s *asideScan) run(ctx context.Context, next, end int64) error {
 		if page == nil {
 			err = s.onGap(next, until)
 		} else {
-			err = s.decode(page, decompressor, next, until)
+			err = s.decode(page, decoder, next, until)
 		}
 		if err != nil {
 			return err
@@ -143,14 +146,28 @@ func (s *asideScan) advance(ctx context.Context, part int, offset int64) (page *
 }
 
 // decode passes the records of a page from start up to end. It decompresses one batch at a time, to limit the memory.
-func (s *asideScan) decode(page *adminapi.CopyPage, d kgo.Decompressor, start, end int64) error {
-	options := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: start}
+func (s *asideScan) decode(page *adminapi.CopyPage, d *logread.Decoder, start, end int64) error {
 	for _, b := range page.Batches {
-		decoded, _ := kgo.ProcessFetchPartition(options, &kmsg.FetchResponseTopicPartition{RecordBatches: b}, d, nil)
-		if decoded.Err != nil {
-			return fmt.Errorf("decode a batch after offset %d: %w", start, decoded.Err)
+		if err := s.decodeBatch(b, d, start, end); err != nil {
+			return err
 		}
-		for _, r := range decoded.Records {
+	}
+	return nil
+}
+
+// decodeBatch takes several steps for a batch with very many records.
+func (s *asideScan) decodeBatch(b []byte, d *logread.Decoder, start, end int64) error {
+	data := &kmsg.FetchResponseTopicPartition{RecordBatches: b}
+	if h, err := batch.Parse(b); err == nil {
+		start, end = max(start, h.BaseOffset), min(end, h.LastOffset()+1)
+	}
+	for start < end {
+		d.Release()
+		records, next, err := d.Decode(data, logread.Selection{Offset: start, Markers: true})
+		if err != nil {
+			return fmt.Errorf("decode a batch after offset %d: %w", start, err)
+		}
+		for _, r := range records {
 			if r.Offset >= end {
 				return nil
 			}
@@ -158,6 +175,10 @@ func (s *asideScan) decode(page *adminapi.CopyPage, d kgo.Decompressor, start, e
 				return err
 			}
 		}
+		if next <= start {
+			return nil
+		}
+		start = next
 	}
 	return nil
 }

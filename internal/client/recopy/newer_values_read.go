@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/client/admin"
-	"millrace/internal/client/browse"
+	"millrace/internal/client/logread"
 )
 
 // comparedLog is a partition of the topic, as of the first read. Its offsets from readFrom on have been read.
@@ -37,7 +37,7 @@ func (n *NewerValues) read(ctx context.Context, sinceMillis int64) error {
 	if err != nil {
 		return err
 	}
-	err = browse.Read(ctx, n.k.Kafka, n.policy.Topic, true, windows, func(r *kgo.Record) {
+	err = n.readWindows(ctx, true, windows, func(r *kgo.Record) {
 		if r.Key != nil {
 			n.note(n.idOf(r), n.valueOf(r))
 		}
@@ -52,8 +52,23 @@ func (n *NewerValues) read(ctx context.Context, sinceMillis int64) error {
 	return nil
 }
 
+// readWindows visits the committed records of some windows, or else all, with aborted ones and markers. It passes over
+// offsets that retention has deleted meanwhile.
+func (n *NewerValues) readWindows(
+	ctx context.Context, committed bool, windows []logread.Range, visit func(*kgo.Record),
+) error {
+	reader := logread.Reader{Client: n.k.Kafka, Topic: n.policy.Topic, Committed: committed}
+	o := logread.Options{Markers: !committed, SkipDeleted: true, Patience: logread.Patience}
+	return admin.ReadError(n.policy.Topic, reader.Read(ctx, windows, o, func(records []*kgo.Record) error {
+		for _, r := range records {
+			visit(r)
+		}
+		return nil
+	}))
+}
+
 // unreadSince returns the stable offsets that read lacks for a time.
-func (n *NewerValues) unreadSince(ctx context.Context, millis int64) (windows []browse.Window, _ error) {
+func (n *NewerValues) unreadSince(ctx context.Context, millis int64) (windows []logread.Range, _ error) {
 	firsts := map[int32]int64{}
 	if millis > 0 {
 		listed, err := n.k.Admin.ListOffsetsAfterMilli(ctx, millis, n.policy.Topic)
@@ -69,7 +84,7 @@ func (n *NewerValues) unreadSince(ctx context.Context, millis int64) (windows []
 	}
 	for partition, log := range n.logs {
 		if from := max(log.start, firsts[partition]); from < log.readFrom {
-			windows = append(windows, browse.Window{Partition: partition, From: from, To: log.readFrom})
+			windows = append(windows, logread.Range{Partition: partition, From: from, To: log.readFrom})
 		}
 	}
 	return windows, nil
@@ -78,9 +93,9 @@ func (n *NewerValues) unreadSince(ctx context.Context, millis int64) (windows []
 // readUnstable notes the records after the last stable offsets, except those of aborted transactions. A reader of
 // committed records would wait there for as long as a transaction stays open.
 func (n *NewerValues) readUnstable(ctx context.Context, logs map[int32]*comparedLog) error {
-	var windows []browse.Window
+	var windows []logread.Range
 	for partition, log := range logs {
-		windows = append(windows, browse.Window{Partition: partition, From: max(log.start, log.stable), To: log.end})
+		windows = append(windows, logread.Range{Partition: partition, From: max(log.start, log.stable), To: log.end})
 	}
 	type transaction struct {
 		partition int32
@@ -97,7 +112,7 @@ func (n *NewerValues) readUnstable(ctx context.Context, logs map[int32]*compared
 		}
 		delete(open, t)
 	}
-	err := browse.Read(ctx, n.k.Kafka, n.policy.Topic, false, windows, func(r *kgo.Record) {
+	err := n.readWindows(ctx, false, windows, func(r *kgo.Record) {
 		t := transaction{r.Partition, r.ProducerID}
 		switch {
 		case r.Attrs.IsControl():

@@ -5,12 +5,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace/internal/client/admin"
+	"millrace/internal/client/logread"
 )
 
 // logBounds are the start, last stable offset and end of a partition.
@@ -73,29 +73,28 @@ func (x logRange) from(start int64) logRange {
 
 // scan passes all records of the range, with aborted ones and markers.
 func (x logRange) scan(ctx context.Context, do func([]*kgo.Record) error) error {
-	if x.start >= x.end {
+	var refused error
+	o := logread.Options{Markers: true, Patience: logread.Patience, ReadAhead: true}
+	err := x.reader().Read(ctx, x.ranges(), o, func(records []*kgo.Record) error {
+		refused = do(records)
+		return refused
+	})
+	return cmp.Or(refused, x.readError(err))
+}
+
+func (x logRange) reader() *logread.Reader {
+	return &logread.Reader{Client: x.cluster.Kafka, Topic: x.topic}
+}
+
+func (x logRange) ranges() []logread.Range {
+	return []logread.Range{{Partition: x.partition, From: x.start, To: x.end}}
+}
+
+func (x logRange) readError(err error) error {
+	if err == nil {
 		return nil
 	}
-	reader, err := kgo.NewClient(append(slices.Clone(x.cluster.Kafka.Opts()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		kgo.FetchIsolationLevel(kgo.ReadUncommitted()),
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{x.topic: {x.partition: kgo.NewOffset().At(x.start)}}))...)
-	if err != nil {
-		return err
-	}
-	defer reader.Close()
-	for next := x.start; next < x.end; {
-		limited, cancel := context.WithTimeout(ctx, time.Minute)
-		fetches := reader.PollFetches(limited)
-		cancel()
-		if err := fetches.Err(); err != nil {
-			return fmt.Errorf("read offset %d of %s:%d: %w", next, x.topic, x.partition, err)
-		}
-		fetches.EachRecord(func(r *kgo.Record) { next = r.Offset + 1 })
-		if err := do(slices.DeleteFunc(fetches.Records(), func(r *kgo.Record) bool { return r.Offset >= x.end })); err != nil {
-			return err
-		}
-	}
-	return nil
+	return fmt.Errorf("read topic %s: %w", x.topic, err)
 }
 
 // count returns the number of offsets that have a record or a marker.

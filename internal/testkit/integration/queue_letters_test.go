@@ -217,6 +217,16 @@ func TestASharedDeadLetterTopicIsCountedByGroup(t *testing.T) {
 	x.wantAwaiting("3")
 }
 
+func TestCountingLettersLimitsWhatItDecompresses(t *testing.T) {
+	x := startLetters(t, webtest.Options{}, 10)
+	x.ConfigureGroup("others", "errors.deadletterqueue.topic.name=dlq.workers")
+	k := x.Kafka(kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(16<<20))
+	for range 4 {
+		x.must(nil, k.ProduceSync(t.Context(), &kgo.Record{Topic: "dlq.workers", Value: make([]byte, 8<<20)}).FirstErr())
+	}
+	x.wantAwaiting("≤ 3") // one response has all four batches
+}
+
 func TestPositionsOfOlderReleasesKeepTheirMeaning(t *testing.T) {
 	x := startLetters(t, webtest.Options{}, 10)
 	x.write("workers", "jobs", 0, 8, 0)

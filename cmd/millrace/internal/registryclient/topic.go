@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +13,7 @@ import (
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/logread"
 	"millrace/internal/format/schema"
 	"millrace/node/schemas"
 )
@@ -30,7 +30,7 @@ type topicReader struct {
 func (t *topicReader) Refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
-	c, err := t.s.Connect(ctx, kgo.KeepControlRecords(), kgo.FetchMaxWait(100*time.Millisecond))
+	c, err := t.s.Connect(ctx)
 	if err != nil {
 		return err
 	}
@@ -45,21 +45,18 @@ func (t *topicReader) Refresh(ctx context.Context) error {
 		return admin.TopicError{Topic: schemas.Topic, Err: err}
 	}
 	end := ends[schemas.Topic][0].Offset
-	if t.next < end {
-		c.AddConsumePartitions(map[string]map[int32]kgo.Offset{schemas.Topic: {0: kgo.NewOffset().At(t.next)}})
-	}
-	for t.next < end {
-		fetches := c.PollFetches(ctx)
-		for _, failed := range fetches.Errors() {
-			return admin.TopicError{Topic: schemas.Topic, Err: failed.Err}
+	reader := logread.Reader{Client: c, Topic: schemas.Topic}
+	o := logread.Options{SkipDeleted: true, Patience: logread.Patience, ReadAhead: true}
+	err = reader.Read(ctx, []logread.Range{{From: t.next, To: end}}, o, func(records []*kgo.Record) error {
+		for _, r := range records {
+			t.image, t.next = t.image.Apply(r.Offset, schemas.Record{Key: r.Key, Value: r.Value}), r.Offset+1
 		}
-		fetches.EachRecord(func(r *kgo.Record) {
-			t.next = r.Offset + 1
-			if !r.Attrs.IsControl() {
-				t.image = t.image.Apply(r.Offset, schemas.Record{Key: r.Key, Value: r.Value})
-			}
-		})
+		return nil
+	})
+	if err != nil {
+		return admin.ReadError(schemas.Topic, err)
 	}
+	t.next = max(t.next, end)
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/client/logread"
 	"millrace/node"
 	"millrace/node/access"
 )
@@ -22,6 +23,9 @@ const (
 	defaultBatchBytes = 1000012
 	minBatchBytes     = 512
 	maxBatchBytes     = 64 << 20
+
+	// maxDecompressedBytes limits a batch that is read. A broker accepts no larger one.
+	maxDecompressedBytes = 128 << 20
 )
 
 // New returns a client that acts as a user, and that the caller closes.
@@ -41,6 +45,7 @@ func (p *Pool) newClient(who *access.Who, kind Kind, options []kgo.Opt) (*kgo.Cl
 		}),
 		kgo.ClientID(node.HTTPClientID),
 		kgo.DisableClientMetrics(),
+		logread.MaxBatchBytes(maxDecompressedBytes),
 		kgo.WithHooks(throttleHook{&p.throttles, throttleKey{who.User(), kind}}),
 		kgo.MetadataMinAge(50 * time.Millisecond),
 		kgo.MetadataMaxAge(30 * time.Second),

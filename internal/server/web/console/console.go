@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"millrace/internal/client/admin"
 	"millrace/internal/client/browse"
+	"millrace/internal/client/logread"
 	"millrace/internal/format/registry"
 	"millrace/internal/server/web/endpoint"
 )
@@ -115,7 +115,7 @@ const pageTimeout = 15 * time.Second
 func (c *console) serve(r route, changes bool) endpoint.Handler {
 	return func(w http.ResponseWriter, in *http.Request, u endpoint.User) {
 		setHeaders(w.Header())
-		in = in.WithContext(admin.Inspecting(in.Context()))
+		in = in.WithContext(logread.Inspecting(in.Context()))
 		q := c.newRequest(w, in, u)
 		q.stream = r.stream
 		defer q.lease.Release()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/client/logread"
 	"millrace/internal/server/web/endpoint"
 )
 
@@ -35,7 +36,7 @@ type idleClient struct {
 func (all *clients) take(u endpoint.User) (k *kgo.Client, giveBack func(), err error) {
 	who := u.Who().Key()
 	if k = all.remove(func(c *idleClient) bool { return c.identity == who }); k == nil {
-		k, err = u.NewKafka(kgo.MaxDecompressBatchBytes(maxBatchBytes))
+		k, err = u.NewKafka(logread.MaxBatchBytes(maxBatchBytes))
 	}
 	return k, func() { all.add(&idleClient{identity: who, kafka: k}) }, err
 }

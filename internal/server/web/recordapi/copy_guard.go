@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"millrace/internal/client/admin"
-	"millrace/internal/client/browse"
+	"millrace/internal/client/logread"
 	"millrace/internal/client/recopy"
 	"millrace/internal/server/web/memory"
 )
@@ -136,7 +136,7 @@ func (w *writer) readKeys(items []*item) error {
 	}
 	reading := w.user.Memory().NewHold()
 	defer reading.Release()
-	if err := reading.Grow(browse.ReadBytes); err != nil {
+	if err := reading.Grow(logread.ReadBytes); err != nil {
 		return err
 	}
 	return g.newer.Prepare(w.Context(), oldest)

@@ -17,7 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"millrace/internal/api/httpmember"
-	"millrace/internal/format/serde"
+	"millrace/internal/client/logread"
+	"millrace/internal/format/schema"
 	"millrace/internal/server/web/rest"
 )
 
@@ -198,11 +199,12 @@ func (r *receiver) fetchOnce(s source) (failed error) {
 	if err != nil {
 		return err
 	}
-	limited := serde.LimitDecompression(k, pollBytes)
+	decoder := logread.NewDecoder(ctx, k, pollBytes)
+	defer decoder.Release()
 	for _, t := range a.Topics {
 		for _, p := range t.Partitions {
 			r.noteSkipped(tagValue(&p.UnknownTags, httpmember.TagSkipped))
-			err := r.addJobs(delivery{id, p.Partition}, &p, a.AcquisitionLockTimeoutMillis, limited)
+			err := r.addJobs(delivery{id, p.Partition}, &p, a.AcquisitionLockTimeoutMillis, decoder)
 			failed = cmp.Or(failed, err)
 		}
 	}
@@ -235,7 +237,7 @@ func (r *receiver) noteSkipped(offsets int64) {
 // addJobs adds the acquired records of a partition to the page. It returns those to the queue that do not fit or cannot
 // be read.
 func (r *receiver) addJobs(
-	d delivery, p *kmsg.ShareFetchResponseTopicPartition, lockMillis int32, decompressor kgo.Decompressor,
+	d delivery, p *kmsg.ShareFetchResponseTopicPartition, lockMillis int32, decoder *logread.Decoder,
 ) error {
 	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 		return fmt.Errorf("partition %d: %w", p.Partition, err)
@@ -246,28 +248,27 @@ func (r *receiver) addJobs(
 	if httpmember.JobState(tagValue(&p.UnknownTags, httpmember.TagAcquired)) == httpmember.JobExpiring {
 		r.warnOfExpiry()
 	}
-	o := kgo.ProcessFetchPartitionOpts{Partition: p.Partition, Offset: p.AcquiredRecords[0].FirstOffset}
 	batches := &kmsg.FetchResponseTopicPartition{Partition: p.Partition, RecordBatches: p.Records}
-	decoded, end := kgo.ProcessFetchPartition(o, batches, decompressor, nil)
+	records, end, err := decoder.Decode(batches, logread.Selection{Offset: p.AcquiredRecords[0].FirstOffset})
 	byOffset := func(record *kgo.Record, offset int64) int { return cmp.Compare(record.Offset, offset) }
 	var unsent []int64
 	for _, acquired := range p.AcquiredRecords {
 		for offset := acquired.FirstOffset; offset <= acquired.LastOffset; offset++ {
-			i, found := slices.BinarySearchFunc(decoded.Records, offset, byOffset)
+			i, found := slices.BinarySearchFunc(records, offset, byOffset)
 			if !found && offset < end { // the leader has archived it
 				r.fetchAgain = true
-			} else if !found || !r.addJob(decoded.Records[i], receipt{d, offset}, acquired.DeliveryCount, lockMillis) {
+			} else if !found || !r.addJob(records[i], receipt{d, offset}, acquired.DeliveryCount, lockMillis) {
 				unsent = append(unsent, offset)
 			}
 		}
 	}
 	r.returnUnsent(d, unsent)
-	if decoded.Err == nil || errors.Is(decoded.Err, serde.ErrEnough) {
-		return nil
+	if err == nil || errors.Is(err, schema.ErrBusy) {
+		return err
 	}
 	r.unreadable, r.fetchAgain = append(r.unreadable, p.Partition), true
 	r.readErr = refuse(http.StatusInternalServerError, "cannot read the batch at %v: %v",
-		position{{p.Partition, end}}, decoded.Err)
+		position{{p.Partition, end}}, err)
 	return nil
 }
 

@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"millrace/internal/format/serde"
+	"millrace/internal/client/logread"
+	"millrace/internal/format/schema"
 	"millrace/internal/server/web/rest"
 	"millrace/internal/system/ctxtime"
 )
@@ -48,6 +49,8 @@ type reader struct {
 	responses chan fetched
 	// retrying is the retriable error of the last poll, after which the leaders are looked up again.
 	retrying error
+	// decoder has the memory of the last poll's records, or is nil.
+	decoder *logread.Decoder
 }
 
 type fetched struct {
@@ -89,7 +92,14 @@ func (c *call) openReader(ctx context.Context, fetchBytes int) (*reader, error) 
 
 func (r *reader) close() {
 	r.cancelFetches()
+	r.releaseRecords()
 	r.giveBack()
+}
+
+func (r *reader) releaseRecords() {
+	if r.decoder != nil {
+		r.decoder.Release()
+	}
 }
 
 // cancelFetches must precede a change of the position or the leaders from outside a poll.
@@ -124,6 +134,7 @@ func (r *reader) refresh(ctx context.Context) error {
 // poll passes records to deliver, oldest first, until that returns false. The position is then already past the record.
 // Without a wait it reads from all leaders, otherwise from the first that responds. It reports whether the position has moved.
 func (r *reader) poll(ctx context.Context, wait time.Duration, deliver func(*kgo.Record) bool) (moved bool, err error) {
+	r.releaseRecords()
 	if r.retrying != nil {
 		if err := r.refresh(ctx); err != nil {
 			return false, err
@@ -185,40 +196,27 @@ func (u *run) before(v *run) bool {
 }
 
 func (r *reader) startFetches(ctx context.Context, wait time.Duration) {
-	byLeader := map[int32][]kmsg.FetchRequestTopicPartition{}
+	byLeader := map[int32][]logread.Position{}
 	for _, i := range rand.Perm(len(r.position)) { // the first partitions may fill a response
 		at := r.position[i]
 		if leader := r.topic.Partitions[at.partition].Leader; r.fetching[leader] == nil {
-			p := kmsg.NewFetchRequestTopicPartition()
-			p.Partition, p.FetchOffset, p.PartitionMaxBytes = at.partition, at.offset, r.fetchBytes
+			p := logread.Position{Partition: at.partition, Offset: at.offset, MaxBytes: r.fetchBytes}
 			byLeader[leader] = append(byLeader[leader], p)
 		}
 	}
-	for leader, partitions := range byLeader {
-		q := kmsg.NewPtrFetchRequest()
-		q.MaxWaitMillis, q.MinBytes, q.MaxBytes = int32(min(wait, longPoll).Milliseconds()), 1, r.fetchBytes
-		q.Topics = []kmsg.FetchRequestTopic{{Topic: *r.topic.Topic, TopicID: r.topic.TopicID, Partitions: partitions}}
-		if r.committed {
-			q.IsolationLevel = 1
-		}
+	log := &logread.Reader{Client: r.kafka, Topic: *r.topic.Topic, ID: r.topic.TopicID, Committed: r.committed}
+	for leader, positions := range byLeader {
+		q := logread.Request{Leader: leader, Positions: positions, MaxBytes: r.fetchBytes, Wait: min(wait, longPoll)}
 		ctx, cancel := context.WithCancel(ctx)
 		r.fetching[leader] = cancel
-		go func() { r.responses <- fetch(ctx, r.kafka, leader, q) }()
+		go func() { r.responses <- fetch(ctx, log, q) }()
 	}
 }
 
 // fetch pauses after a failure, so that retries do not spin while other leaders are still read.
-func fetch(ctx context.Context, k *kgo.Client, leader int32, q *kmsg.FetchRequest) fetched {
-	f := fetched{leader: leader, err: kerr.LeaderNotAvailable}
-	if leader >= 0 {
-		var a *kmsg.FetchResponse
-		if a, f.err = q.RequestWith(ctx, k.Broker(int(leader))); f.err == nil {
-			f.err = kerr.ErrorForCode(a.ErrorCode)
-			for _, t := range a.Topics {
-				f.partitions = append(f.partitions, t.Partitions...)
-			}
-		}
-	}
+func fetch(ctx context.Context, log *logread.Reader, q logread.Request) fetched {
+	a, err := log.FetchFrom(ctx, q)
+	f := fetched{q.Leader, a.Partitions, err}
 	if f.err != nil || slices.ContainsFunc(f.partitions, func(p kmsg.FetchResponseTopicPartition) bool { return p.ErrorCode != 0 }) {
 		_ = ctxtime.Sleep(ctx, retryPause) // the caller checks the context
 	}
@@ -227,22 +225,21 @@ func fetch(ctx context.Context, k *kgo.Client, leader int32, q *kmsg.FetchReques
 
 // decode returns the runs that move the position.
 func (r *reader) decode(ctx context.Context, responses []fetched) (runs []run, err error) {
-	limited := serde.LimitDecompression(r.kafka, pollBytes)
-	o := kgo.ProcessFetchPartitionOpts{Topic: *r.topic.Topic}
-	if r.committed {
-		o.IsolationLevel = kgo.ReadCommitted()
-	}
+	r.decoder = logread.NewDecoder(ctx, r.kafka, pollBytes)
+	o := logread.Selection{Topic: *r.topic.Topic, Committed: r.committed}
 	for _, f := range responses {
 		r.retrying = cmp.Or(r.retrying, f.err)
 		for i := range f.partitions {
 			at := r.position.find(f.partitions[i].Partition)
-			o.Partition, o.Offset = at.partition, at.offset
-			p, next := kgo.ProcessFetchPartition(o, &f.partitions[i], limited, nil)
+			o.Offset = at.offset
+			records, next, err := r.decoder.Decode(&f.partitions[i], o)
 			switch {
 			case next > at.offset: // an error after these records recurs in the next poll
-				runs = append(runs, run{at: at, records: p.Records, next: next})
-			case p.Err == nil, errors.Is(p.Err, serde.ErrEnough):
-			case errors.Is(p.Err, kerr.OffsetOutOfRange):
+				runs = append(runs, run{at: at, records: records, next: next})
+			case err == nil:
+			case errors.Is(err, schema.ErrBusy):
+				return nil, err
+			case errors.Is(err, kerr.OffsetOutOfRange):
 				first, err := r.listOffsets(ctx, []rest.TopicPartition{{Topic: o.Topic, Partition: at.partition}}, rest.Earliest, false)
 				r.retrying = cmp.Or(r.retrying, err)
 				if err == nil && first[0].offset <= at.offset {
@@ -250,12 +247,12 @@ func (r *reader) decode(ctx context.Context, responses []fetched) (runs []run, e
 				} else if err == nil { // retention has passed the position
 					runs = append(runs, run{at: at, next: first[0].offset, deleted: true})
 				}
-			case kerr.IsRetriable(p.Err):
-				r.retrying = p.Err
+			case kerr.IsRetriable(err):
+				r.retrying = err
 			case f.partitions[i].ErrorCode != 0:
-				return nil, fmt.Errorf("partition %d: %w", at.partition, p.Err)
+				return nil, fmt.Errorf("partition %d: %w", at.partition, err)
 			default:
-				return nil, refuse(http.StatusInternalServerError, "cannot read the batch at %v: %v", position{*at}, p.Err)
+				return nil, refuse(http.StatusInternalServerError, "cannot read the batch at %v: %v", position{*at}, err)
 			}
 		}
 	}

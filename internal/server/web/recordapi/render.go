@@ -185,17 +185,25 @@ func appendKey(b, key []byte) []byte {
 }
 
 // appendText appends null, a string, or {"base64":…} for data that is not UTF-8 or has control characters other than white space.
+// It also does so if the escapes of a string would take too much memory.
 func appendText(b, data []byte) []byte {
 	if data == nil {
 		return append(b, "null"...)
 	}
 	if !utf8.Valid(data) || slices.ContainsFunc(data, func(c byte) bool { return c < ' ' && c != '\t' && c != '\r' && c != '\n' }) {
-		return append(base64.StdEncoding.AppendEncode(append(b, `{"base64":"`...), data), `"}`...)
+		return appendBase64Object(b, data)
 	}
 	if !bytes.ContainsAny(data, "\"\\\t\r\n") {
 		return append(append(append(b, '"'), data...), '"')
 	}
+	if !schema.FitsAsStrings(data) {
+		return appendBase64Object(b, data)
+	}
 	return appendString(b, data)
+}
+
+func appendBase64Object(b, data []byte) []byte {
+	return append(base64.StdEncoding.AppendEncode(append(b, `{"base64":"`...), data), `"}`...)
 }
 
 func appendString[T string | []byte](b []byte, s T) []byte {

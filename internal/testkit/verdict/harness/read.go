@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/client/logread"
 	"millrace/internal/system/ctxtime"
 	"millrace/internal/testkit/verdict"
 )
@@ -44,7 +47,7 @@ type reader struct {
 }
 
 func (r *run) newReader() (*reader, error) {
-	client, err := r.client(kgo.KeepControlRecords(), kgo.FetchMaxWait(100*time.Millisecond))
+	client, err := r.client()
 	return &reader{client: client, expect: r.Expect, feeding: r.Feed, next: map[verdict.Partition]int64{},
 		open: map[transaction][]int{}, seed: maphash.MakeSeed()}, err
 }
@@ -102,27 +105,40 @@ func (r *reader) readToEnd(ctx context.Context) error {
 	if err := errors.Join(startErr, endErr, starts.Error(), ends.Error()); err != nil {
 		return err
 	}
-	wanted := map[verdict.Partition]int64{}
+	wanted := map[string][]logread.Range{}
 	ends.Each(func(end kadm.ListedOffset) {
 		p := verdict.Partition{Topic: end.Topic, Index: end.Partition}
-		if start, _ := starts.Lookup(p.Topic, p.Index); start.Offset >= end.Offset || internalTopics[p.Topic] {
-			return
+		start, _ := starts.Lookup(p.Topic, p.Index)
+		if from := max(start.Offset, r.next[p]); from < end.Offset && !internalTopics[p.Topic] {
+			wanted[p.Topic] = append(wanted[p.Topic], logread.Range{Partition: p.Index, From: from, To: end.Offset})
 		}
-		if _, known := r.next[p]; !known {
-			r.next[p] = 0
-			r.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{p.Topic: {p.Index: kgo.NewOffset().AtStart()}})
-		}
-		wanted[p] = end.Offset
 	})
-	for p, end := range wanted {
-		for r.next[p] < end && !r.overflow {
-			r.client.PollFetches(ctx).EachRecord(r.add)
-			if ctx.Err() != nil {
-				return fmt.Errorf("%v stops at offset %d of %d", p, r.next[p], end)
-			}
+	for _, topic := range slices.Sorted(maps.Keys(wanted)) {
+		if err := r.readTopic(ctx, topic, wanted[topic]); err != nil && !r.overflow {
+			return fmt.Errorf("topic %s: %w", topic, err)
 		}
 	}
 	return nil
+}
+
+var errOverflow = errors.New("too many records")
+
+// readTopic gives up soon, since update tries again with the ends that the partitions have then.
+func (r *reader) readTopic(ctx context.Context, topic string, ranges []logread.Range) error {
+	if r.overflow {
+		return errOverflow
+	}
+	log := logread.Reader{Client: r.client, Topic: topic}
+	o := logread.Options{Markers: true, SkipDeleted: true, Patience: logread.RequestTimeout, ReadAhead: true}
+	return log.Read(ctx, ranges, o, func(records []*kgo.Record) error {
+		for _, k := range records {
+			r.add(k)
+		}
+		if r.overflow {
+			return errOverflow
+		}
+		return nil
+	})
 }
 
 func (r *reader) add(k *kgo.Record) {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"millrace/internal/client/logread"
 	"millrace/internal/server/web/endpoint"
 	"millrace/internal/server/web/rest"
 )
@@ -102,7 +103,7 @@ func (c *Consumer) open(u endpoint.User, topics []string, pattern string) (err e
 	if s.subscribed() {
 		options = append(options, s.memberOptions()...)
 	}
-	if s.client, err = u.NewKafka(append(options, kgo.MaxDecompressBatchBytes(maxBatchBytes))...); err != nil {
+	if s.client, err = u.NewKafka(append(options, logread.MaxBatchBytes(maxBatchBytes))...); err != nil {
 		s.cancel()
 		return err
 	}

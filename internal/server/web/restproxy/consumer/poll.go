@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"millrace/internal/format/serde"
+	"millrace/internal/client/logread"
 	"millrace/internal/server/web/endpoint"
 	"millrace/internal/server/web/rest"
 	"millrace/node/access"
@@ -38,7 +38,7 @@ type reader struct {
 	fetched   map[rest.TopicPartition]int64 // the offset after the last fetched record
 	pending   []*kgo.Record                 // fetched and not delivered, with transaction markers
 
-	decompressor *serde.LimitedDecompressor
+	decompressor *logread.Decoder
 }
 
 // Deliver sends a prefix of the records to the client, and returns its length.
@@ -112,7 +112,7 @@ func (s *session) prepare(ctx context.Context, u endpoint.User) (complete bool, 
 	s.mu.Unlock()
 	s.closeReader()
 	if len(start) > 0 {
-		r.decompressor = serde.LimitDecompression(s.client, decompressedBytes)
+		r.decompressor = logread.NewDecoder(s.ctx, s.client, decompressedBytes)
 		if r.client, err = u.NewKafka(append(s.readerOptions(start), kgo.WithDecompressor(r.decompressor))...); err != nil {
 			return false, err
 		}
@@ -141,6 +141,7 @@ func (s *session) readerOptions(start map[string]map[int32]kgo.Offset) []kgo.Opt
 func (s *session) closeReader() {
 	if s.reader != nil && s.reader.client != nil {
 		s.reader.client.Close()
+		s.reader.decompressor.Release()
 	}
 	s.reader = nil
 }
@@ -198,14 +199,14 @@ func (s *session) fetch(ctx context.Context) (failed error) {
 	if len(fetches) == 0 {
 		fetches = r.client.PollFetches(ctx)
 	}
-	r.decompressor.Reset()
+	r.decompressor.Release()
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		if n := len(p.Records); n > 0 {
 			r.pending = append(r.pending, p.Records...)
 			r.fetched[rest.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = p.Records[n-1].Offset + 1
 		}
 		_, reset := errors.AsType[*kgo.ErrDataLoss](p.Err)
-		if p.Err != nil && !reset && !errors.Is(p.Err, serde.ErrEnough) && !errors.Is(p.Err, ctx.Err()) {
+		if p.Err != nil && !reset && !errors.Is(p.Err, logread.ErrEnough) && !errors.Is(p.Err, ctx.Err()) {
 			failed = fmt.Errorf("fetching %s-%d: %w", p.Topic, p.Partition, p.Err)
 		}
 	})
