@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"millrace/internal/base/regexpcost"
 	"millrace/net/wire"
 	"millrace/node/group/kind"
 )
@@ -46,7 +47,7 @@ func (h *heartbeat) updatePattern(member, updated *consumerMember) (patternChang
 		case after == "":
 			change = patternResolved
 		case g.byPattern[after] == 0:
-			if _, refused := compilePattern(after); refused != nil {
+			if refused := checkNewPattern(after); refused != nil {
 				return change, refused
 			}
 			resolve = true
@@ -79,8 +80,10 @@ func (h *heartbeat) updatePattern(member, updated *consumerMember) (patternChang
 	return change, nil
 }
 
-// Limits on regular expressions: the size of one program, and its steps across all topic names.
+// Limits on regular expressions: the steps of parsing one, the size of its program, and its steps across all topic
+// names.
 const (
+	maxParsingSteps        = 100_000
 	maxPatternInstructions = 20_000
 	maxPatternSteps        = 2_000_000_000
 )
@@ -91,6 +94,17 @@ type pattern struct {
 	instructions int
 	// prefix begins every name that matches.
 	prefix string
+}
+
+// checkNewPattern refuses a regular expression that is invalid, or whose parsing would hold up the coordinator's other
+// groups.
+func checkNewPattern(text string) *refusal {
+	if regexpcost.Classes(text) > maxParsingSteps {
+		return refuse(wire.ErrInvalidRegularExpression,
+			"SubscribedTopicRegex has too many Unicode classes, or ranges beyond ASCII that ignore case.")
+	}
+	_, refused := compilePattern(text)
+	return refused
 }
 
 // compilePattern compiles a regular expression in the syntax of RE2.

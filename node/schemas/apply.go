@@ -64,11 +64,13 @@ func (m *Image) apply(offset int64, r Record) bool {
 func (m *Image) noteSpelling(k recordKey, r Record) {
 	var list []spelling
 	if old, ok := m.spellings.Get(k.logical()); ok {
+		m.bytes -= old.bytes()
 		list = slices.DeleteFunc(slices.Clone(old.list), func(s spelling) bool { return s.raw == string(r.Key) })
 	}
 	if r.Value != nil {
-		list = append(list, spelling{string(r.Key), k.Seq != nil})
+		list = append(list, spelling{string(r.Key), k.Seq != nil, spellingBytes(k, r)})
 	}
+	m.bytes += (&spellings{list}).bytes()
 	if len(list) == 0 {
 		m.spellings = m.spellings.Delete(k.logical())
 	} else {
@@ -115,6 +117,9 @@ func (m *Image) applySchema(offset int64, k recordKey, value []byte) bool {
 
 // insert adds a version, or replaces one with the same schema.
 func (m *Image) insert(v *Version) {
+	if !m.isUsed(v.Schema) {
+		m.bytes += v.bytes()
+	}
 	m.versions = m.versions.Set(key{name: v.Subject, number: v.Number}, v)
 	m.uses = m.uses.Set(key{v.Context, v.ID, v.Subject, v.Number}, v)
 	for _, r := range v.References {
@@ -131,7 +136,7 @@ func (m *Image) serve(s *Schema) {
 	id := key{name: s.Context, number: s.ID}
 	m.ids = m.ids.Set(id, s)
 	if old, ok := m.overwritten.Get(id); ok && old.fingerprint == s.fingerprint {
-		m.overwritten = m.overwritten.Delete(id)
+		m.setOverwritten(id, nil)
 	}
 	m.similar = m.similar.Set(s.fingerprintKey(), s)
 	for _, guid := range s.guids() {
@@ -142,6 +147,9 @@ func (m *Image) serve(s *Schema) {
 func (m *Image) remove(v *Version) {
 	m.versions = m.versions.Delete(key{name: v.Subject, number: v.Number})
 	m.uses = m.uses.Delete(key{v.Context, v.ID, v.Subject, v.Number})
+	if !m.isUsed(v.Schema) {
+		m.bytes -= v.bytes()
+	}
 	for _, r := range v.References {
 		m.referrers = m.referrers.Delete(key{Within(v.Context, r.Subject), r.Version, v.Subject, v.Number})
 	}
@@ -165,9 +173,14 @@ func (m *Image) remove(v *Version) {
 }
 
 func (m *Image) raise(context string, id int32) {
-	if own, _ := m.highest.Get(ordered.String(context)); id > own {
-		m.highest = m.highest.Set(ordered.String(context), id)
+	own, known := m.highest.Get(ordered.String(context))
+	if id <= own {
+		return
 	}
+	if !known {
+		m.bytes += int64(entryBytes + len(context))
+	}
+	m.highest = m.highest.Set(ordered.String(context), id)
 }
 
 func (m *Image) applyConfig(scope ordered.String, value []byte) bool {
@@ -235,7 +248,10 @@ func (m *Image) applyNoop(value []byte) bool {
 		return false
 	}
 	if d := v.Retired; d != nil {
-		m.retired = m.retired.Set(key{name: d.Context, number: d.ID}, d)
+		id := key{name: d.Context, number: d.ID}
+		old, _ := m.retired.Get(id)
+		m.bytes += d.bytes() - old.bytes()
+		m.retired = m.retired.Set(id, d)
 		return true
 	}
 	for _, context := range slices.Sorted(maps.Keys(v.IDs)) {

@@ -30,6 +30,8 @@ type Image struct {
 	spellings ordered.Map[key, *spellings] // by logical key
 	nextSeq   int64                        // the lowest sequence number that counts
 
+	bytes int64 // see memory.go
+
 	unreadable     int
 	lastUnreadable int64
 }

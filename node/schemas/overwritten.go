@@ -5,7 +5,7 @@ package schemas
 func (m *Image) noteOverwritten(old *Version) {
 	served := m.Schema(old.Context, old.ID)
 	if served == nil || served.fingerprint != old.fingerprint { // other registries may respell a text
-		m.overwritten = m.overwritten.Set(key{name: old.Context, number: old.ID}, old)
+		m.setOverwritten(key{name: old.Context, number: old.ID}, old)
 	}
 }
 

@@ -136,6 +136,7 @@ type spelling struct {
 	raw string
 	// sequenced keys cannot be written again: the record would count as the loser of a race.
 	sequenced bool
+	bytes     int64
 }
 
 type spellings struct{ list []spelling }

@@ -69,6 +69,8 @@ var actionCases = map[*health.Kind]actionCase{
 	health.TableUnrepeatedRows: {cause: omitRowFromSnapshot},
 	health.TableNearRetention:  {cause: approachTableRetention},
 
+	health.RegistryFilling: {cause: fillRegistry},
+
 	health.TransactionsTorn:    {nodes: 3, cause: tearTransaction},
 	health.WaitingLetters:      {cause: omitDeadLetterTopic},
 	health.QueueBlocked:        {cause: exceedWaitingLimit},

@@ -134,6 +134,15 @@ var UndeclaredCredential = define(Kind{
 	Action:  "run the command that the message names; or, if the credentials of broker {broker} are outdated, update them and restart it",
 })
 
+// RegistryFilling is the problem of the Schema Registry.
+var RegistryFilling = define(Kind{
+	Name: "registry-filling", Severity: Warning,
+	Meaning: "The Schema Registry takes over 60% of its share of a broker's memory.",
+	Cause:   "from 70% on, it refuses new schemas of the namespaces and subjects that hold the most",
+	Action: "delete unused versions permanently, or raise the memory limit of broker {broker} " +
+		"(docs/schema-registry.md)",
+})
+
 // Transactions and groups.
 var (
 	OffsetBeyondEnd = define(Kind{

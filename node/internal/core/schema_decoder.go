@@ -1,7 +1,7 @@
 package core
 
 // SchemaDecoder parses a registered schema. The libraries that do so are not simulated code, so the embedding program supplies
-// it. It is called concurrently, inside Tasks.Compute, once for each connection and schema: it should cache its results.
+// it. It is called concurrently, and for a large schema with each batch, so it should cache its results.
 type SchemaDecoder func(SchemaSource) (ParsedSchema, error)
 
 // SchemaSource is a registered schema with its resolved references.
@@ -21,6 +21,7 @@ type SchemaImport struct {
 }
 
 // ParsedSchema decodes payloads: keys or values without their schema id. It is safe for concurrent use.
+// With the method ValidateWithin of schema.Schema, its work is charged to the budget of a batch.
 type ParsedSchema interface {
 	// RecordName returns the name under which RecordNameStrategy registers the payload's type, or "" if there is none.
 	RecordName(payload []byte) string

@@ -19,9 +19,11 @@ import (
 // The two large validators reuse their buffers while they are busy, which avoids garbage, and free them when idle. Under a memory
 // limit all three take fewer batches at a time, and the last takes smaller ones.
 type validators struct {
-	host  host.Host
-	list  [3]validator
-	large *host.Counter // batches in or waiting for the large validators
+	host host.Host
+	// direct is host, but its Compute runs the work at once.
+	direct host.Host
+	list   [3]validator
+	large  *host.Counter // batches in or waiting for the large validators
 }
 
 // validator takes batches up to a size.
@@ -53,12 +55,19 @@ func newValidators(h host.Host, b core.MemoryBudgets) *validators {
 	if first.most > 0 {
 		first.taken = host.NewCounter(h.Tasks)
 	}
-	return &validators{host: h, large: host.NewCounter(h.Tasks), list: [...]validator{
+	direct := h
+	direct.Tasks = directTasks{h.Tasks}
+	return &validators{host: h, direct: direct, large: host.NewCounter(h.Tasks), list: [...]validator{
 		first,
 		large(middleBatch, max(int64(largest/middleBatch/2), 1)),
 		large(largest, 1),
 	}}
 }
+
+// directTasks is for work that has a slot of package checkbudget, and so needs none of Tasks.Compute.
+type directTasks struct{ host.Tasks }
+
+func (directTasks) Compute(_ string, _ int, work func()) { work() }
 
 // errConnectionClosing is the retriable error of a batch whose connection closes while it waits.
 var errConnectionClosing = &batch.Error{Code: batch.NotLeaderOrFollower, Message: "the connection ends"}
@@ -69,18 +78,20 @@ func (v *validators) validate(giveUp func() bool, waited *time.Duration, records
 	if !batch.NeedsCompute(records, o) {
 		return batch.Validate(records, o)
 	}
-	return v.compute(giveUp, waited, records, o)
+	return v.compute(&v.host, giveUp, waited, records, o)
 }
 
-// compute is validate for a batch that is known to be expensive.
-func (v *validators) compute(giveUp func() bool, waited *time.Duration, records []byte, o batch.Options) (info batch.Info, err error) {
+// compute is validate for a batch that is known to be expensive. h is v.host or v.direct.
+func (v *validators) compute(
+	h *host.Host, giveUp func() bool, waited *time.Duration, records []byte, o batch.Options,
+) (info batch.Info, err error) {
 	o.MaxDecompressed = cmp.Or(o.MaxDecompressed, v.list[len(v.list)-1].bytes)
-	if info, err = v.list[0].inTurn(v.host, giveUp, waited, records, o); !errors.Is(err, batch.ErrRoom) {
+	if info, err = v.list[0].inTurn(*h, giveUp, waited, records, o); !errors.Is(err, batch.ErrRoom) {
 		return info, err
 	}
 	v.large.Add(1)
 	for i := 1; i < len(v.list) && errors.Is(err, batch.ErrRoom); i++ {
-		info, err = v.list[i].inTurn(v.host, giveUp, waited, records, o)
+		info, err = v.list[i].inTurn(*h, giveUp, waited, records, o)
 	}
 	if v.large.Add(-1) == 0 {
 		for i := 1; i < len(v.list); i++ {
@@ -116,8 +127,8 @@ func (r *validator) enter(clock host.Clock, giveUp func() bool) bool {
 	return true
 }
 
-// try validates a batch if it is small enough. It takes coders only once it has a core, so there are never more coders than
-// cores.
+// try validates a batch if it is small enough. It takes coders only once it has a slot, so there are never more
+// coders than slots.
 func (r *validator) try(h host.Host, waited *time.Duration, records []byte, o batch.Options) (info batch.Info, err error) {
 	o.Room = r.bytes
 	began := h.Clock.Now()

@@ -20,6 +20,8 @@
 // Writes are refused while another registry has members in the group schema-registry, and between an
 // accepted loss and [Service.Repair].
 //
+// A write beyond the image's share of the memory is refused (memory.go), also if a client produces it.
+//
 // # Peer calls
 //
 // All are JSON: callRead (readRequest, chunk), callAppend (appendRequest, appendResult) and

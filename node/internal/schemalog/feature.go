@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"millrace/node/host"
+	"millrace/node/internal/checkbudget"
 	"millrace/node/internal/core"
 	"millrace/node/internal/groups"
 	"millrace/node/schemas"
@@ -35,6 +36,8 @@ type Service struct {
 	// feedWaiter belongs to the feed's task.
 	feedWaiter host.Waiter
 	writer     writer
+	direct     directWrites
+	scheduler  *checkbudget.Scheduler
 
 	writes, conflicts, rebuilds, rejected *host.Counter
 	// refusals counts the appends that this broker has refused as the partition's leader.
@@ -53,6 +56,8 @@ func New(b *core.Broker, g *groups.Service) *Service {
 		},
 		Start:   s.start,
 		Metrics: s.metrics,
+
+		OwnProblems: s.problems,
 	}
 	return s
 }
@@ -66,6 +71,8 @@ func (s *Service) start() {
 	s.feedWaiter = tasks.NewWaiter()
 	s.waiting = host.NewQueue[*reader](tasks, 1, s.feedWaiter)
 	s.writer.turns = newTurns(tasks)
+	s.direct.mu = host.NewMutex(tasks)
+	s.scheduler = checkbudget.NewScheduler(s.broker.Host, s.broker.Config.Cores, int(s.broker.Budgets.Validations))
 }
 
 func (s *Service) now() host.Instant { return s.broker.Host.Clock.Now() }

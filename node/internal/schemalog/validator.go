@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"time"
 
+	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
 	"millrace/node/host"
+	"millrace/node/internal/checkbudget"
 	"millrace/node/internal/core"
 	"millrace/node/schemas"
 	"millrace/partition/batch"
@@ -18,6 +20,10 @@ const (
 	refreshTimeout = time.Second
 	// maxParsed limits the parsed schemas that a Validator keeps.
 	maxParsed = 64
+	// Under a memory limit, their texts take at most parsedShare of it during a batch, and keptParsedBytes after it.
+	// A parsed schema is 40 times as large as its text, and the decoder's cache may have discarded it.
+	parsedShare     = 16 * 40
+	keptParsedBytes = 64 << 10
 	// maxReason limits the text of a decoder's error, which may quote the record.
 	maxReason = 300
 )
@@ -31,6 +37,11 @@ type Validator struct {
 	image      *schemas.Image
 	producer   Viewer
 	parsed     map[*schemas.Schema]parsed
+	// parsedBytes is the size of the texts in parsed.
+	parsedBytes int64
+	// budget is that of the current batch, and spend its method, which would allocate if each record took it anew.
+	budget checkbudget.Budget
+	spend  func(steps, work int) bool
 	// rejected says that a record of the current batch was rejected, and stale that a newer image might accept it.
 	rejected, stale bool
 	// failure is the error of the last refresh, which stands until retryAt.
@@ -47,7 +58,21 @@ type field struct {
 
 type parsed struct {
 	schema core.ParsedSchema
-	err    error
+	// metered is the same schema, or nil if it cannot charge a budget.
+	metered meteredSchema
+	err     error
+}
+
+// meteredSchema is a core.ParsedSchema that charges a validation to a budget, and ends it once that returns false.
+type meteredSchema interface {
+	ValidateWithin(payload []byte, spend func(steps, work int) bool) error
+}
+
+func (p parsed) validate(payload []byte, spend func(steps, work int) bool) error {
+	if p.metered != nil {
+		return p.metered.ValidateWithin(payload, spend)
+	}
+	return p.schema.Validate(payload)
 }
 
 // NewValidator returns the validator of a topic, or nil if its records are not validated.
@@ -61,11 +86,14 @@ func (s *Service) NewValidator(topic string, c *config.Topic) *Validator {
 		key:   field{c.KeySchema, "key", topic + "-key", schemas.KeyHeader},
 		value: field{c.ValueSchema, "value", topic + "-value", schemas.ValueHeader},
 	}
-	v.check.Inspect = v.inspect
+	v.check.Inspect, v.spend = v.inspect, v.budget.Spend
+	if v.Decodes() {
+		v.check.Inspect = v.inspectWithinBudget
+	}
 	return v
 }
 
-// Decodes reports whether validation parses schemas and payloads, which is too slow for a connection's task.
+// Decodes reports whether validation parses schemas and payloads, which must happen inside Decode.
 func (v *Validator) Decodes() bool { return v.key.decodes() || v.value.decodes() }
 
 func (f *field) decodes() bool {
@@ -89,6 +117,32 @@ func (v *Validator) begin(image *schemas.Image) *batch.Check {
 	return &v.check
 }
 
+// Decode calls validate, which applies the check to a batch, in a slot and on a budget of package checkbudget. It may
+// do so twice. It returns false if abandoned has ended that.
+func (v *Validator) Decode(c *core.Request, abandoned func(costly bool) bool, validate func()) bool {
+	waited, err := v.service.scheduler.Run(&v.budget, v.holder(c), abandoned, func() {
+		v.rejected, v.stale = false, false
+		validate()
+	})
+	c.Waited += waited
+	if err == checkbudget.ErrAbandoned {
+		v.rejected, v.stale = false, false
+		return false
+	}
+	return true
+}
+
+// holder returns who is charged for a request's validation: the namespace, or else the principal, or else the topic.
+func (v *Validator) holder(c *core.Request) string {
+	if n := v.service.broker.Store.Catalog().NamespaceOf(v.topic); n != nil {
+		return n.Prefix
+	}
+	if c.Principal != nil && c.Principal.User() != access.Anonymous {
+		return c.Principal.User()
+	}
+	return v.topic
+}
+
 // Stale reports whether the batch has a schema that may have been registered after the image of Begin.
 func (v *Validator) Stale() bool { return v.stale }
 
@@ -105,14 +159,33 @@ func (v *Validator) Refresh() (*batch.Check, error) {
 	return v.begin(image), nil
 }
 
-// End counts the batch if it was rejected.
+// End counts the batch if it was rejected, and releases large schemas.
 func (v *Validator) End() {
 	if v.rejected {
 		v.service.rejected.Add(1)
 	}
+	if v.parsedBytes > keptParsedBytes && v.service.broker.Config.Memory > 0 {
+		v.parsed, v.parsedBytes = nil, 0
+	}
 }
 
-// inspect runs inside Tasks.Compute, so it must not wait or touch shared state.
+// inspectWithinBudget rejects the record at which the budget ends, and so the batch. It passes over the later ones.
+func (v *Validator) inspectWithinBudget(r *batch.Record) (reason string) {
+	if v.budget.Err() != nil {
+		return ""
+	}
+	stale := v.stale
+	if v.budget.AddRecord(len(r.Key) + len(r.Value)) {
+		reason = v.inspect(r)
+	}
+	if err := v.budget.Err(); err != nil {
+		v.rejected, v.stale = true, stale
+		return err.Error()
+	}
+	return reason
+}
+
+// inspect may run inside Tasks.Compute, so it must not wait or touch shared state.
 func (v *Validator) inspect(r *batch.Record) string {
 	reason := v.inspectField(&v.key, &v.check.Key, r.Key, r.Headers)
 	if reason == "" {
@@ -177,7 +250,7 @@ func (v *Validator) mismatch(f *field, ref schemas.Ref, version *schemas.Version
 	if p.err != nil {
 		return unparsable(f, ref, p.err)
 	}
-	if err := p.schema.Validate(payload); err != nil {
+	if err := p.validate(payload, v.spend); err != nil {
 		// In a newer image, a context that takes precedence may have the id.
 		v.stale = v.stale || version.Context != schemas.DefaultContext
 		return fmt.Sprintf("the %s does not match schema %v: %.*s", f.name, ref, maxReason, err)
@@ -242,15 +315,21 @@ func (v *Validator) parse(s *schemas.Schema) parsed {
 		v.stale = true // the reference may have been imported since
 		return parsed{err: err}
 	}
-	source := core.SchemaSource{Type: s.Type, Text: s.Text}
+	source, size := core.SchemaSource{Type: s.Type, Text: s.Text}, len(s.Text)
 	for _, i := range imports {
 		source.Imports = append(source.Imports, core.SchemaImport{Name: i.Name, Text: i.Text, Fallback: i.Fallback})
+		size += len(i.Text)
 	}
-	if v.parsed == nil || len(v.parsed) >= maxParsed {
-		v.parsed = map[*schemas.Schema]parsed{}
+	memory := v.service.broker.Config.Memory
+	// The schemas of one key and one value may exceed the share.
+	tooLarge := memory > 0 && len(v.parsed) > 1 && v.parsedBytes+int64(size) > memory/parsedShare
+	if v.parsed == nil || len(v.parsed) >= maxParsed || tooLarge {
+		v.parsed, v.parsedBytes = map[*schemas.Schema]parsed{}, 0
 	}
 	var p parsed
-	p.schema, p.err = decoder(source)
+	v.budget.Parse(size, func() { p.schema, p.err = decoder(source) })
+	p.metered, _ = p.schema.(meteredSchema)
 	v.parsed[s] = p
+	v.parsedBytes += int64(size)
 	return p
 }

@@ -44,7 +44,7 @@ func (s *Service) change(deadline host.Instant, repairs uint64, decide func(*sch
 		at, err := s.latest(deadline)
 		if err == nil && (decidedOn == nil || at.position != decidedOn.position) {
 			decidedOn = at
-			records, err = decide(at.image)
+			records, err = s.decideWithinShare(at.image, decide)
 		}
 		if err != nil || len(records) == 0 {
 			return at.image, err
