@@ -12,6 +12,7 @@
 //   - balance plans partition reassignments (decision 78).
 //   - batchorder keeps an idempotent producer's batch from overtaking an earlier one that got a retriable error (decision 93).
 //   - buckets decides which cluster may write to a bucket, and is the only code that deletes stored records from one.
+//   - checkbudget limits the CPU time of schema validation on produce, and shares it among teams (decision 156).
 //   - clientusage counts what each client of a broker has done in the last seconds, in bounded memory (decision 103).
 //   - clusteradmin serves the APIs with which clients discover the cluster (ApiVersions, Metadata, FindCoordinator) and operators
 //     manage it: topics, configs, feature levels, log directories, leader elections, the controller quorum and broker removal.

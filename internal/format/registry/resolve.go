@@ -69,14 +69,16 @@ func (s *Service) resolve(ctx context.Context, a Authorizer, subject string, ref
 	return m, found, s.requireSchema(a, m, found, m.Target(subject))
 }
 
-// Decoder returns a decoder of records that reads schemas as the user.
+// Decoder returns a decoder of records that reads schemas as the user. Their validations share one budget.
 func (s *Service) Decoder(a Authorizer) *serde.Decoder {
+	budget := new(schema.RequestBudget)
 	return &serde.Decoder{Lookup: func(ctx context.Context, subject string, ref schemas.Ref, confirm bool) (serde.Schema, error) {
 		m, found, err := s.resolve(ctx, a, subject, ref, confirm)
 		if err != nil {
 			return serde.Schema{}, err
 		}
 		parsed, err := s.Parse(s.ofSchema(found))
+		parsed = budget.Limit(parsed)
 		guessed := !m.Ties(schemas.Canonical(subject), found)
 		return serde.Schema{Schema: parsed, ID: found.ID, Context: found.Context, Guessed: guessed, MixedIndexes: m.MixedIndexes(found)}, err
 	}}

@@ -85,7 +85,9 @@ func (d *decoder) returnsTo(union *node, at int, text []byte) (returns bool) {
 	if !d.spend(len(text)) {
 		return false
 	}
-	d.memory.Cover(d.out.Size() + document.IndexSize(text) + len(text))
+	if d.memory.Cover(d.out.Size()+document.IndexSize(text)+len(text)) != nil {
+		return false
+	}
 	e := encoders.Get().(*encoder)
 	defer e.release()
 	e.out, e.budget, e.maxOut = d.tried[:0], d.trials, likelyOutput(text)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"millrace/internal/format/document"
 	"millrace/internal/format/schema"
 )
 
@@ -38,7 +39,8 @@ func TestConversionsFollowTheMemoryLimit(t *testing.T) {
 			t.Errorf("%s without a limit: got %v, want the JSON", title, err)
 		}
 		remove := schema.AddBroker(64 << 20)
-		if _, err := s.Decode(c.payload, schema.Options{}); !strings.Contains(fmt.Sprint(err), "memory limit") {
+		_, err := s.Decode(c.payload, schema.Options{Into: &document.Document{Indexed: true}})
+		if !strings.Contains(fmt.Sprint(err), "memory limit") {
 			t.Errorf("%s under 64 MiB: got %v, want an error that names the memory limit", title, err)
 		}
 		remove()

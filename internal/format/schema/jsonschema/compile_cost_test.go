@@ -63,3 +63,20 @@ func TestCostlyStoredSchemaStaysReadable(t *testing.T) {
 		t.Errorf("as a stored schema: got %v, want it compiled", err)
 	}
 }
+
+func TestRecordsOfARequestShareABudget(t *testing.T) {
+	var budget schema.RequestBudget
+	costly, ordinary := budget.Limit(mustParse(t, doubling("allOf", 16, "{}"))), budget.Limit(mustParse(t, orderSchema))
+	accepted := 0
+	for range 1000 {
+		if _, err := costly.Encode([]byte("1"), schema.Options{}); err == nil {
+			accepted++
+		}
+	}
+	if accepted < 5 || accepted > 40 {
+		t.Errorf("got %d of 1,000 costly records accepted, want the first few", accepted)
+	}
+	if err := ordinary.Validate([]byte(order)); err != nil {
+		t.Errorf("an ordinary record after them: got %v, want it valid", err)
+	}
+}

@@ -18,6 +18,9 @@ func (s *parsed) Decode(payload []byte, o schema.Options) ([]byte, error) {
 	if o.Into != nil && o.Into.Indexed {
 		size += document.IndexSize(payload)
 	}
+	if size/2 > schema.MaxConverted() { // the text does not grow, so it may have more than other results
+		return nil, schema.ConversionTooLarge()
+	}
 	defer schema.Reserve(size)()
 	out := o.Document(payload)
 	if compact {

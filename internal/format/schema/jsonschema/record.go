@@ -82,12 +82,11 @@ func (s *parsed) validateWithin(record document.Value, spend schema.Spend) error
 	v := newValidator()
 	defer v.release()
 	v.spend = spend
-	steps, valid := min(baseSteps+stepsPerByte*len(record.Raw()), maxSteps), false
-	if err := v.run(steps, timeLimit, func() { valid = v.check(s.rule, record, nil) }); err != nil || valid {
+	if valid, err := s.apply(v, record); err != nil || valid {
 		return err
 	}
 	v.explains = true
-	if v.run(steps, timeLimit, func() { v.check(s.rule, record, nil) }) != nil || len(v.reasons) == 0 {
+	if _, err := s.apply(v, record); err != nil || len(v.reasons) == 0 {
 		return errNoCause
 	}
 	text := describe(&lib.ValidationError{ErrorKind: &kind.Group{}, Causes: v.reasons}, jsonPath)
@@ -95,6 +94,20 @@ func (s *parsed) validateWithin(record document.Value, spend schema.Spend) error
 		text += ", at least"
 	}
 	return errors.New(text)
+}
+
+// apply runs the validator once, within the steps of the record and of the request.
+func (s *parsed) apply(v *validator, record document.Value) (valid bool, _ error) {
+	bytes := len(record.Raw())
+	steps := min(baseSteps+stepsPerByte*bytes, maxSteps)
+	if s.budget != nil {
+		steps = min(steps, s.budget.Available(bytes))
+	}
+	err := v.run(steps, timeLimit, func() { valid = v.check(s.rule, record, nil) })
+	if s.budget != nil {
+		s.budget.Settle(bytes, steps-v.steps)
+	}
+	return valid, err
 }
 
 // checkLimits applies the limits on a record's depth, numbers and size.

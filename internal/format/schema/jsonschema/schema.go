@@ -18,6 +18,15 @@ type parsed struct {
 	// rule validates records. rules has those of all subschemas, for comparisons.
 	rule  *rule
 	rules map[*lib.Schema]*rule
+	// budget is nil except in the copies of OnBudget.
+	budget *schema.RequestBudget
+}
+
+// OnBudget implements schema.RequestBudget.Limit.
+func (s *parsed) OnBudget(b *schema.RequestBudget) schema.Schema {
+	limited := *s
+	limited.budget = b
+	return &limited
 }
 
 // Parse parses a JSON Schema of draft 4, 6, 7, 2019-09 or 2020-12. Without a known $schema it is draft 7.

@@ -90,6 +90,9 @@ func (w *writer) EncodePart(s *serde.Schema, p *serde.PagePart) ([]byte, error) 
 	if o.Message != "" && s.Type() != schema.Protobuf {
 		return nil, malformed("only Protobuf has messages, but schema %d is %s", s.ID, s.Type())
 	}
+	if s.Type() == schema.JSON && w.Context().Err() != nil { // its patterns can take seconds for each record
+		return nil, w.Context().Err()
+	}
 	data, err := p.AppendPayload(rest.NewFrame(s.ID, p.JSON), s.Schema, o)
 	if err != nil {
 		return nil, mismatch(s, p.Part, err)

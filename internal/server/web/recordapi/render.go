@@ -98,6 +98,9 @@ func (r *renderer) appendPart(b []byte, record *kgo.Record, p serde.Part, prefix
 		if d.Schema.Guessed {
 			b = append(field("guessed"), "true"...)
 		}
+		if d.Schema.Type() == schema.JSON { // its patterns can take seconds for each record
+			r.err = cmp.Or(r.err, r.Context().Err())
+		}
 		violation := d.Violation()
 		if violation != "" {
 			b = appendString(field("violation"), violation)

@@ -3,6 +3,7 @@ package v2
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -107,7 +108,7 @@ func (a *api) convert(c call, k *kgo.Client, body document.Value, response *prod
 			return nil, err
 		}
 	}
-	if err := q.Records.encode(records, keys, values, c.user.Memory()); err != nil {
+	if err := q.Records.encode(c.Context(), records, keys, values, c.user.Memory()); err != nil {
 		return nil, err
 	}
 	return records, nil
@@ -178,9 +179,14 @@ func (a *api) encoder(c call, part, text string, id *number, missing int) (rest.
 }
 
 // encode fills in the keys and values of the records.
-func (l recordList) encode(records []*kgo.Record, keys, values rest.Encoder, held *memory.Account) (err error) {
+func (l recordList) encode(
+	ctx context.Context, records []*kgo.Record, keys, values rest.Encoder, held *memory.Account,
+) (err error) {
 	size, request := 0, new(requestEncoder)
 	for i, r := range records {
+		if err := ctx.Err(); err != nil { // a schema's patterns can take seconds for each record
+			return err
+		}
 		if r.Key, err = request.encode(keys, l[i].Key, "key", i); err != nil {
 			return err
 		}
