@@ -151,7 +151,9 @@ func TestCommandsAndHTTPNameTheNamespace(t *testing.T) {
 	b := startBroker(t)
 	at, k := "--brokers="+b.Listen, connectTeam(t, []string{b.Listen}, "")
 	millrace("", "produce", "shop.t", "first", at).wantOutput(t, "")
-	for _, command := range []string{"queue create idle shop.t", "config alter topic shop.t --set retention.ms=1 --yes"} {
+	for _, command := range []string{
+		"queue create idle shop.t", "config alter topic shop.t --set retention.ms=1 --yes",
+	} {
 		if r := millrace("", append(strings.Fields(command), at)...); r.code != cli.ExitOK {
 			t.Fatalf("%s: got %s, want no error", command, r.err)
 		}
