@@ -149,7 +149,7 @@ var exclusions = []exclusion{
 	{MajorityLoss, []string{featureDegraded, featureLasting, Mirroring, Tiering, Tables, Rest,
 		procedureInvalid, procedureHealth, procedureExpiry, procedureResume, procedureOverload, procedureSnapshots,
 		procedureMistakes, procedureOutages, procedureBadDisks, procedureMaintain, procedureRelaxed, procedureErasure,
-		procedureNamespaces, procedureCopy, procedureDeclared, procedureWidth, procedureQuorum},
+		procedureNamespaces, procedureCopy, procedureDeclared, procedureWidth, procedureNeighbour, procedureQuorum},
 		"these are checked in a recovered cluster, and the run ends without one"},
 	{MajorityLoss, []string{featureDiskErrors, featureBitFlips, featureSectors, featureBrokerLoss},
 		"its check must know which copies are intact"},

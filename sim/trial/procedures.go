@@ -48,6 +48,7 @@ const (
 	procedureResume     = "expired producers"
 	procedureOverload   = "overload"
 	procedureNamespaces = "namespaces"
+	procedureNeighbour  = "noisy neighbour"
 	procedureQuorum     = "quorum recovery"
 	procedureMistakes   = "recovery mistakes"
 	procedureSnapshots  = "return to snapshots"
@@ -87,6 +88,7 @@ func procedureKinds() []procedureKind {
 		{name: procedureCopy, check: checks.O21, chance: 0.1, atEnd: true, run: startCopy},
 		{name: procedureDeclared, check: checks.O22, chance: 0.1, atEnd: true, run: revertUsers},
 		{name: procedureWidth, check: checks.P11, chance: 0.05, atEnd: true, run: loadManyPartitions},
+		{name: procedureNeighbour, check: checks.O23, chance: 0.1, atEnd: true, run: disturbNeighbour},
 		{name: procedureQuorum, check: checks.O12, atEnd: true, destructive: true, run: recoverQuorum,
 			avoided: []*checks.Exemption{checks.AvoidCrashedSurvivor}},
 	}

@@ -63,3 +63,5 @@ func TestManyPartitions(t *testing.T) {
 	}
 	testAlone(t, procedureWidth)
 }
+
+func TestNoisyNeighbour(t *testing.T) { testAlone(t, procedureNeighbour) }

@@ -156,6 +156,12 @@ var (
 	O22 = define("O22", Procedures,
 		"new and rolled-back sets of declared users take effect, and those of stale or late brokers do not",
 		"a removed user or a withdrawn password still works")
+	O23 = define("O23", Procedures,
+		"a team that works within its limits is served, and never refused, beside another's abuse of disks or state",
+		"one team stops the applications of another")
+	O24 = define("O24", Procedures,
+		"an abuse of disks or state is stopped without the loss of a job, and health names the holder of the state",
+		"one team exhausts a broker, loses its jobs, or cannot be identified")
 )
 
 // The checks of an operator's mistakes during a recovery.
