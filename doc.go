@@ -13,5 +13,10 @@
 // nothing and never exits the process. Failures are returned by [Start] or [Broker.Wait]. The only global effect comes from the
 // Prometheus client library: it imports package expvar, which registers /debug/vars on http.DefaultServeMux.
 //
+// The clouds' object stores, Amazon MSK's IAM, Iceberg tables and the console need large libraries, so a program has
+// them only if it imports their drivers. Without one, the error names its import line. This import adds them all:
+//
+//	import _ "millrace/drivers/all"
+//
 // Package millrace/millracetest starts a broker for a test in one line, with fault injection.
 package millrace

@@ -104,7 +104,9 @@ type APIs struct {
 	// OnHTTP says whom HTTP.Listen serves the APIs: "on" everyone, "off" nobody. The default, "auto", is everyone if users must
 	// authenticate, and otherwise only clients on this machine.
 	OnHTTP string
-	// Console is "on" (the default), "read" for a console that changes nothing, or "off".
+	// Console is "on" (the default), "read" for a console that changes nothing, or "off". The console needs the
+	// import of millrace/drivers/console. Without that, Start refuses "on" and "read", and if Console is empty,
+	// the console's address shows the import line.
 	Console string
 	// Hosts are further names that a request's Host header may have, such as "kafka.example.com", "*.example.com" or "*". The check
 	// protects against DNS rebinding.

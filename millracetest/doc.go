@@ -18,6 +18,9 @@
 // failure. A consumer group assigns partitions as soon as its first member joins. Committed offsets are
 // stored in a single partition.
 //
+// A test that uses a cloud's object store, Iceberg tables or the console imports their drivers, such as
+// millrace/drivers/tables. The Schema Registry and the REST proxy need no import.
+//
 // # Testing a whole program
 //
 // [Chaos] takes a guarantee, topics, and a function that runs one instance of a program. It supplies the input, injects

@@ -99,6 +99,16 @@ func (f *features) create(b *core.Broker) []core.Feature {
 	}
 }
 
+// tables returns the feature of Iceberg tables, or its substitute in a program that has not imported it.
+func (f *features) tables(b *core.Broker) (feature core.Feature) {
+	create, missing := core.TablesDriver.Get()
+	if missing != nil {
+		return core.WithoutTables(b)
+	}
+	feature, f.admin.FilterProblems = create(b, f.registry)
+	return feature
+}
+
 // routes returns the routes of all features, sorted by API key.
 func routes() []core.Route { return core.Routes(new(features).create(&core.Broker{})) }
 

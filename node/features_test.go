@@ -8,6 +8,7 @@ import (
 
 	"millrace/node/internal/core"
 	"millrace/node/store"
+	_ "millrace/node/tablefeature"
 )
 
 // TestRegisteredNumbers pins the peer call numbers and the FindCoordinator key types. Brokers of other releases and clients

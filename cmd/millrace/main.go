@@ -46,6 +46,7 @@ import (
 	"millrace/cmd/millrace/internal/usercmd"
 	"millrace/cmd/millrace/internal/walcmd"
 	"millrace/cmd/millrace/internal/zonescmd"
+	_ "millrace/drivers/all" // the binary has every driver
 )
 
 // exitNoProgram is a shell's exit code for a program that does not exist.

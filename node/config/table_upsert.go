@@ -29,9 +29,6 @@ func TableUpserts(overrides Values) bool {
 
 func (l Layers) checkTableMode(overrides Values) error {
 	table := TableOf(overrides)
-	if err := CheckTablesBuilt(); err != nil && table.Enabled {
-		return fmt.Errorf("%s: %w", TableEnable, err)
-	}
 	if !table.Upsert {
 		if table.PayloadKeys() {
 			return fmt.Errorf("%s=payload needs %s=upsert", tableKey, TableMode)

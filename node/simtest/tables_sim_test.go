@@ -13,6 +13,7 @@ import (
 	"millrace/node/access"
 	"millrace/node/catalog"
 	"millrace/node/config"
+	_ "millrace/node/tablefeature"
 	"millrace/partition/batch"
 	"millrace/sim"
 	"millrace/sim/client"

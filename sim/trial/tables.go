@@ -13,6 +13,7 @@ import (
 	"millrace/net/wire"
 	"millrace/node"
 	"millrace/node/config"
+	_ "millrace/node/tablefeature" // registers the feature
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/sim/internal/checks"

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"millrace"
+	_ "millrace/drivers/all" // it must compile, and is empty
 	"millrace/millracetest"
 )
 
@@ -80,10 +81,10 @@ func TestSecureClusterInBubble(t *testing.T) {
 func TestWhatIsLeftOutSaysSo(t *testing.T) {
 	table := millrace.Topic{Name: topic, Partitions: 1, Configs: map[string]string{"table.enable": "true"}}
 	for want, o := range map[string]millrace.Options{
-		"has no drivers for clouds":        {Properties: map[string]string{"backup.storage.url": "s3://bucket/prefix"}},
+		"has no driver for S3":             {Properties: map[string]string{"backup.storage.url": "s3://bucket/prefix"}},
 		"table.url: the WebAssembly build": {Properties: map[string]string{"table.url": "file:///tmp/tables"}},
-		"has no Iceberg tables":            {Topics: []millrace.Topic{table}},
-		"has no console":                   {APIs: millrace.APIs{Console: "on"}},
+		"has no driver for Iceberg tables": {Topics: []millrace.Topic{table}},
+		"has no driver for the console":    {APIs: millrace.APIs{Console: "on"}},
 	} {
 		b, err := millrace.Start(t.Context(), o)
 		if err == nil {

@@ -18,6 +18,7 @@ import (
 
 	"millrace/cmd/internal/broker"
 	"millrace/cmd/internal/s3server"
+	_ "millrace/drivers/all" // for the buckets, and for the brokers that run in this process
 	"millrace/internal/backend/objectstore"
 	"millrace/node/host"
 	"millrace/partition/remote"

@@ -106,7 +106,7 @@ var importRules = map[string][]string{
 
 	// The broker: core imports no feature, and a feature only the features that its constructor takes.
 	"node/internal/holdgrant":    {"node/access", "node/catalog", "internal/base/ordered"},
-	"node/internal/core":         feature("internal/base/human", "node/internal/clientusage", "node/internal/holdgrant", "node/internal/statememory", "node/internal/batchorder", "node/datadir", "internal/storage/retrying", "node/internal/coordinator", "node/login", "node/internal/balance", "node/quota", "wal", "net..."),
+	"node/internal/core":         feature("internal/base/driver", "internal/base/human", "node/internal/clientusage", "node/internal/holdgrant", "node/internal/statememory", "node/internal/batchorder", "node/datadir", "internal/storage/retrying", "node/internal/coordinator", "node/login", "node/internal/balance", "node/quota", "wal", "net..."),
 	"node/internal/groups":       feature("node/internal/holdgrant", "node/internal/statememory", "node/internal/coordinator", "node/group...", "node/internal/share", "node/topology", "internal/base/human"),
 	"node/internal/transactions": feature("node/internal/statememory", "node/internal/groups", "node/internal/coordinator", "node/group", "node/internal/txn"),
 	"node/internal/admission":    feature(),
@@ -141,7 +141,8 @@ var importRules = map[string][]string{
 	"node/internal/clusteradmin":  feature("node/internal/holdgrant", "node/internal/groups", "node/internal/reassignment", "internal/base/human", "internal/base/release"),
 	"node":                        feature("node/internal/...", "node/internal/balance", "node/group", "node/schemas", "net/peer"),
 
-	"node/simtest": {},
+	"node/simtest":      {},
+	"node/tablefeature": {"node/internal/tables"},
 
 	// The commit protocol of tables knows no broker.
 	"node/internal/tables/commit": {"node/internal/copyguard", "internal/table/iceberg", "internal/table/tabledata", "node/host"},
@@ -159,6 +160,12 @@ var importRules = map[string][]string{
 	"millracetest": {"millrace", "node", "node/host", "internal/testkit/faultrule", "internal/testkit/testcluster...",
 		"internal/testkit/relay", "internal/testkit/simguest", "internal/testkit/verdict...", "internal/base/human"},
 
+	// The drivers fill the slots of the packages that use them.
+	"drivers/...": {
+		"drivers/...", "internal/backend/...", "internal/client/clientconfig", "internal/format/registry",
+		"internal/server/...", "node/tablefeature",
+	},
+
 	// Fault testing for users runs whole brokers, so it lies above the root package.
 	"millracetest/schedule": {"millracetest"},
 	"examples/...":          {},
@@ -171,7 +178,7 @@ var importRules = map[string][]string{
 	"internal/table/...":   {"internal/table/...", "node/host", "node/schemas"},
 	"internal/system/...":  {"internal/system/..."},
 	"internal/auth/...":    {"internal/system/...", "node/config", "node/host/keystore", "node/login"},
-	"internal/backend/...": slices.Concat(belowBroker, []string{"internal/system/...", "node/host"}),
+	"internal/backend/...": slices.Concat(belowBroker, []string{"internal/backend/...", "internal/system/...", "node/host"}),
 	"internal/format/...": {
 		"internal/api/schemaaccess", "internal/format/...", "internal/system/...", "internal/table/...", "net/wire", "node/access", "node/schemas",
 		"internal/base/human", "internal/base/regexpcost",
@@ -186,7 +193,8 @@ var importRules = map[string][]string{
 		"internal/server/...", "net/resolve", "node/access", "node/quota", "node/schemas",
 	),
 	"internal/testkit/...": aboveBroker(
-		"millrace", "internal/server/web/rest", "internal/testkit/...", "node/catalog", "node/login", "partition/batch",
+		"millrace", "internal/server/web/rest", "internal/server/wiring", "internal/testkit/...",
+		"node/catalog", "node/login", "partition/batch",
 	),
 
 	// The group coordinator, a pure state machine, imports it.
@@ -201,9 +209,9 @@ var importRules = map[string][]string{
 	// Only tests import it.
 	"internal/server/web/webtest": {"millrace", "net/ports", "node", "node/catalog", "node/host", "node/login"},
 
-	"cmd/millrace...": {"millrace", "node...", "net...", "partition...", "wal", "sim...", "linearizability", "chaos...", "cmd/internal...", "internal...", "cmd/millrace/internal..."},
+	"cmd/millrace...": {"millrace", "drivers/all", "node...", "net...", "partition...", "wal", "sim...", "linearizability", "chaos...", "cmd/internal...", "internal...", "cmd/millrace/internal..."},
 
-	"cmd/dev/bench":  {"millrace", "partition/batch", "partition/remote", "net/ports", "cmd/internal...", "internal/auth/authority", "internal/backend/objectstore", "node", "node/host", "node/host/machine", "internal/system/ctxtime"},
+	"cmd/dev/bench":  {"millrace", "drivers/all", "partition/batch", "partition/remote", "net/ports", "cmd/internal...", "internal/auth/authority", "internal/backend/objectstore", "node", "node/host", "node/host/machine", "internal/system/ctxtime"},
 	"cmd/dev/tables": {"net/ports", "cmd/internal...", "internal/backend/objectstore/gcsmock"},
 	"cmd/dev/oracle": {"net/wire", "net/ports", "partition/batch", "cmd/internal...", "internal/system/ctxtime"},
 	"cmd/dev/compat": {"cmd/dev/compat/answers", "net/wire", "net/ports", "cmd/internal...", "internal/auth/authority", "internal/client/clientconfig", "internal/system/ctxtime", "internal/testkit/faultapi/faultwire"},
@@ -248,8 +256,8 @@ var modules = map[string][]string{
 	"software.sslmate.com/src/go-pkcs12":         {"node/host/keystore"},
 	"github.com/go-jose/go-jose/v4":              {"node/login", "internal/auth/openid/openidtest", "internal/backend/objectstore/gcsmock"},
 	"github.com/coreos/go-oidc/v3":               {"internal/auth/openid", "internal/server/web/sso"},
-	"golang.org/x/oauth2":                        {"internal/auth/openid", "internal/server/web/sso", "internal/client/clientconfig", "internal/backend/objectstore"},
-	"cloud.google.com/go/compute/metadata":       {"internal/backend/objectstore"},
+	"golang.org/x/oauth2":                        {"internal/auth/openid", "internal/server/web/sso", "internal/client/clientconfig", "internal/backend/objectstore/gcsstore"},
+	"cloud.google.com/go/compute/metadata":       {"internal/backend/objectstore/gcsstore"},
 	"golang.org/x/crypto/x509roots/fallback":     {"cmd/dev/dist"},
 	"golang.org/x/sys":                           {"node/host/machine", "internal/base/crc", "internal/system/dirorigin", "internal/system/oserror", "internal/system/osfile", "internal/testkit/wasmtest", "cmd..."},
 	"golang.org/x/text":                          {"internal/system/textfile", "node/config"},
@@ -262,7 +270,7 @@ var modules = map[string][]string{
 	"github.com/spf13/pflag":                     {"cmd..."},
 	"github.com/HdrHistogram/hdrhistogram-go":    {"cmd..."},
 	// The public client: for the client's side of the command line and the tools around it, never in the broker.
-	"github.com/twmb/franz-go":          {"millracetest", "internal/format/serde", "cmd...", "examples/go", "internal/testkit/verdict/harness", "chaos", "internal/client/...", "internal/server/web..."},
+	"github.com/twmb/franz-go":          {"millracetest", "internal/format/serde", "cmd...", "examples/go", "internal/testkit/verdict/harness", "chaos", "internal/backend/awsiam", "internal/client/...", "internal/server/web..."},
 	"github.com/twmb/franz-go/pkg/kadm": {"cmd...", "internal/testkit/verdict/harness", "chaos", "internal/client/...", "internal/server/web..."},
 	"github.com/twmb/franz-go/pkg/kmsg": {"cmd...", "internal/testkit/verdict/harness", "chaos", "internal/client/...", "internal/server/web..."},
 	"pgregory.net/rapid":                {"millracetest/schedule"},
@@ -280,14 +288,14 @@ var modules = map[string][]string{
 	"github.com/tetratelabs/wazero":            {"internal/testkit/wasmtest..."},
 	"github.com/parquet-go/parquet-go":         {"internal/backend/parquetfile"},
 
-	"github.com/aws/aws-sdk-go-v2":            {"internal/backend/objectstore", "internal/backend/icebergrest"},
-	"github.com/aws/aws-sdk-go-v2/config":     {"internal/backend/objectstore", "internal/client/clientconfig", "internal/backend/icebergrest"},
-	"github.com/aws/aws-sdk-go-v2/service/s3": {"internal/backend/objectstore"},
-	"github.com/aws/smithy-go":                {"internal/backend/objectstore", "internal/client/clientconfig"},
+	"github.com/aws/aws-sdk-go-v2":            {"internal/backend/objectstore/s3store", "internal/backend/icebergrest/sigv4"},
+	"github.com/aws/aws-sdk-go-v2/config":     {"internal/backend/objectstore/s3store", "internal/backend/awsiam", "internal/backend/icebergrest/sigv4"},
+	"github.com/aws/aws-sdk-go-v2/service/s3": {"internal/backend/objectstore/s3store"},
+	"github.com/aws/smithy-go":                {"internal/backend/objectstore/s3store", "internal/backend/awsiam"},
 
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore":         {"internal/backend/objectstore"},
-	"github.com/Azure/azure-sdk-for-go/sdk/azidentity":     {"internal/backend/objectstore"},
-	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob": {"internal/backend/objectstore", "cmd/internal/azurite"},
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore":         {"internal/backend/objectstore/azurestore"},
+	"github.com/Azure/azure-sdk-for-go/sdk/azidentity":     {"internal/backend/objectstore/azurestore"},
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob": {"internal/backend/objectstore/azurestore", "cmd/internal/azurite"},
 }
 
 // outOfTheBinary lists modules that the released binary must not hold, however they would come in. (Porcupine is in it:
@@ -357,6 +365,32 @@ func TestBinary(t *testing.T) {
 		}
 		if p.ImportPath == "testing" || p.ImportPath == module+"internal/backend/objectstore/gcsmock" {
 			t.Errorf("cmd/millrace holds package %s", p.ImportPath)
+		}
+	}
+}
+
+// TestLightImport fails when package millracetest depends on a library that only a driver needs.
+// go mod tidy also downloads what the tests of its dependencies import, so those must not need a cloud's SDK either.
+func TestLightImport(t *testing.T) {
+	clouds := []string{"github.com/aws/...", "github.com/Azure/...", "cloud.google.com/..."}
+	heavy := append([]string{"github.com/parquet-go/...", "cel.dev/...", "html/template", "text/template"}, clouds...)
+	own := []string{"-test"}
+	for _, p := range listModule(t, "./millracetest/...") {
+		pkg, inside := relativePath(p.ImportPath)
+		if !inside {
+			continue
+		}
+		own = append(own, p.ImportPath)
+		for _, imported := range p.Imports {
+			if matches(heavy, imported) {
+				t.Errorf("millracetest depends on %s through %s: want that only in a driver", imported, pkg)
+			}
+		}
+	}
+	for _, p := range listModule(t, own...) {
+		pkg, inside := relativePath(p.ImportPath)
+		if inside && slices.ContainsFunc(p.Imports, func(imported string) bool { return matches(clouds, imported) }) {
+			t.Errorf("a test of a package that millracetest depends on needs %s: want it in another package", pkg)
 		}
 	}
 }

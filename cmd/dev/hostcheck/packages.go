@@ -25,6 +25,7 @@ var exceptions = map[string]level{
 	"millrace":                    free,
 	"millracetest":                free,
 	"millracetest/":               free,
+	"drivers/":                    free,
 	"examples/":                   free,
 	"cmd/":                        free,
 	"chaos":                       free,
@@ -52,6 +53,7 @@ var exceptions = map[string]level{
 	"internal/system/":            free,
 	"internal/testkit/":           free,
 	"internal/testkit/buckettest": simulated,
+	"internal/base/driver":        free,          // its message depends on the platform
 	"internal/base/human":         free,          // commands parse times relative to the real clock
 	"internal/base/release":       free,          // it reads the binary's build information
 	"internal/storage/diskwatch":  hostInterface, // all tasks of a broker share its Tracker

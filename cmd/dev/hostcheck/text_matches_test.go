@@ -33,12 +33,12 @@ var textMatchers = map[string]string{
 	"internal/client/apply/apply.go describeFailure":               namesConfig,
 	"internal/client/apply/ledger.go createLedger":                 namesConfig,
 
-	"internal/backend/objectstore/s3_errors.go mentions":   "object stores use one code for several causes",
-	"internal/client/apply/load.go explainSyntax":          ownLibrary,
-	"internal/format/schema/protobuf/compile.go tolerated": ownLibrary,
-	"internal/format/schema/protobuf/compile.go explain":   ownLibrary,
-	"node/host/keystore/pkcs12.go readPKCS12":              ownLibrary,
-	"node/host/keystore/pkcs12.go readLegacy":              ownLibrary,
+	"internal/backend/objectstore/internal/transfer/store_error.go Mentions": "object stores use one code for several causes",
+	"internal/client/apply/load.go explainSyntax":                            ownLibrary,
+	"internal/format/schema/protobuf/compile.go tolerated":                   ownLibrary,
+	"internal/format/schema/protobuf/compile.go explain":                     ownLibrary,
+	"node/host/keystore/pkcs12.go readPKCS12":                                ownLibrary,
+	"node/host/keystore/pkcs12.go readLegacy":                                ownLibrary,
 }
 
 var (

@@ -68,7 +68,8 @@ func testContract(ctx context.Context, dir string, azure *azurite.Server) error 
 		}
 		query := url.Values{"account": {azurite.Account}, "endpoint": {azure.Endpoint}, "read-back": {"auto"}, parameter: {file}}
 		bucket := "az://logs/" + parameter + "?" + query.Encode()
-		if err := install.Run(ctx, ".", "go", "test", "./internal/backend/objectstore", "-run", "^TestContract$", "-bucket", bucket); err != nil {
+		const tests = "./internal/backend/objectstore/storetest"
+		if err := install.Run(ctx, ".", "go", "test", tests, "-run", "^TestContract$", "-bucket", bucket); err != nil {
 			return err
 		}
 		fmt.Println("passed  azure: contract test with", parameter)

@@ -3,7 +3,6 @@ package icebergrest
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,18 +12,21 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
-	"github.com/aws/aws-sdk-go-v2/config"
+	"millrace/internal/base/driver"
 )
 
-type authenticator interface {
-	authenticate(r *http.Request, body []byte) error
-	// observe discards cached credentials if the status of a response rejects them.
-	observe(status int)
+// Authenticator adds credentials to the requests to a catalog.
+type Authenticator interface {
+	// Authenticate adds them to a request with this body.
+	Authenticate(r *http.Request, body []byte) error
+	// Observe discards cached credentials if the status of a response rejects them.
+	Observe(status int)
 }
 
-func newAuthenticator(c *Client) (authenticator, error) {
+// SigV4 holds the signer of table.catalog.auth=sigv4. It needs the AWS SDK, so package drivers/s3 registers it.
+var SigV4 = driver.NewSlot[func(region, service string) Authenticator](driver.SigV4)
+
+func newAuthenticator(c *Client) (Authenticator, error) {
 	switch c.config.Auth {
 	case "", "none":
 		return bearer(""), nil
@@ -43,7 +45,11 @@ func newAuthenticator(c *Client) (authenticator, error) {
 		}
 		return &oauth{client: c, endpoint: endpoint}, nil
 	case "sigv4":
-		return &sigV4{region: c.config.Region, service: cmp.Or(c.config.Service, "execute-api")}, nil
+		signer, err := SigV4.Get()
+		if err != nil {
+			return nil, fmt.Errorf("table.catalog.auth=sigv4: %w", err)
+		}
+		return signer(c.config.Region, cmp.Or(c.config.Service, "execute-api")), nil
 	}
 	return nil, fmt.Errorf("table.catalog.auth=%q is not none, bearer, oauth or sigv4", c.config.Auth)
 }
@@ -51,14 +57,14 @@ func newAuthenticator(c *Client) (authenticator, error) {
 // bearer is a fixed token, or empty for no authentication.
 type bearer string
 
-func (b bearer) authenticate(r *http.Request, _ []byte) error {
+func (b bearer) Authenticate(r *http.Request, _ []byte) error {
 	if b != "" {
 		r.Header.Set("Authorization", "Bearer "+string(b))
 	}
 	return nil
 }
 
-func (bearer) observe(int) {}
+func (bearer) Observe(int) {}
 
 // oauth uses the client credentials grant. Concurrent calls may each fetch a token, so none waits for another's timeout.
 type oauth struct {
@@ -72,7 +78,7 @@ type accessToken struct {
 	refreshAt time.Time
 }
 
-func (o *oauth) authenticate(r *http.Request, body []byte) (err error) {
+func (o *oauth) Authenticate(r *http.Request, body []byte) (err error) {
 	token := o.token.Load()
 	if token == nil || !time.Now().Before(token.refreshAt) {
 		if token, err = o.fetch(r.Context()); err != nil {
@@ -81,7 +87,7 @@ func (o *oauth) authenticate(r *http.Request, body []byte) (err error) {
 		}
 		o.token.Store(token)
 	}
-	return token.authenticate(r, body)
+	return token.Authenticate(r, body)
 }
 
 func (o *oauth) fetch(ctx context.Context) (*accessToken, error) {
@@ -112,44 +118,8 @@ func (o *oauth) fetch(ctx context.Context) (*accessToken, error) {
 	return &accessToken{response.Token, began.Add(lifetime * 3 / 4)}, nil
 }
 
-func (o *oauth) observe(status int) {
+func (o *oauth) Observe(status int) {
 	if status == http.StatusUnauthorized || status == statusTokenExpired {
 		o.token.Store(nil)
-	}
-}
-
-// sigV4 signs with the AWS SDK's default credentials.
-type sigV4 struct {
-	region, service string
-	config          atomic.Pointer[aws.Config]
-}
-
-func (s *sigV4) authenticate(r *http.Request, body []byte) error {
-	ctx, c := r.Context(), s.config.Load()
-	if c == nil {
-		loaded, err := config.LoadDefaultConfig(ctx, config.WithRegion(s.region))
-		if err != nil {
-			return fmt.Errorf("loading the AWS configuration: %w", err)
-		}
-		if loaded.Region == "" {
-			return errors.New("table.catalog.auth=sigv4 needs table.catalog.sigv4.region or AWS_REGION")
-		}
-		c = &loaded
-		s.config.Store(c)
-	}
-	keys, err := c.Credentials.Retrieve(ctx)
-	if err != nil {
-		s.config.Store(nil)
-		return fmt.Errorf("no AWS credentials for the catalog: %w", err)
-	}
-	digest := fmt.Sprintf("%x", sha256.Sum256(body))
-	r.Header.Set("X-Amz-Content-Sha256", digest)
-	return v4.NewSigner().SignHTTP(ctx, keys, r, digest, s.service, c.Region, time.Now())
-}
-
-// observe makes the next request read the credentials file again, in case the keys were rotated.
-func (s *sigV4) observe(status int) {
-	if status == http.StatusUnauthorized || status == http.StatusForbidden {
-		s.config.Store(nil)
 	}
 }

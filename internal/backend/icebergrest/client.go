@@ -32,7 +32,7 @@ type Config struct {
 type Client struct {
 	config Config
 	http   *http.Client
-	auth   authenticator
+	auth   Authenticator
 	paths  atomic.Pointer[paths]
 	// open ends with Close.
 	open   context.Context

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"millrace/internal/backend/icebergrest/sigv4"
 	"millrace/internal/table/iceberg"
 )
 
@@ -183,6 +184,13 @@ func TestOAuth(t *testing.T) {
 }
 
 func TestSigV4(t *testing.T) {
+	empty := *SigV4
+	t.Cleanup(func() { *SigV4 = empty })
+	_, err := New(Config{URL: "https://catalog.invalid", Auth: "sigv4"})
+	if want := `import _ "millrace/drivers/s3"`; !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("without the driver: got %v, want %s", err, want)
+	}
+	SigV4.Register(func(region, service string) Authenticator { return sigv4.New(region, service) })
 	for name, value := range map[string]string{
 		"AWS_ACCESS_KEY_ID": "dummy", "AWS_SECRET_ACCESS_KEY": "dummy", "AWS_SESSION_TOKEN": "session", "AWS_PROFILE": "",
 		"AWS_EC2_METADATA_DISABLED": "true", "AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull,

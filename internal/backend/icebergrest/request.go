@@ -35,11 +35,11 @@ func (c *Client) call(ctx context.Context, target string, request, response any)
 		return err
 	}
 	r.Header.Set("Content-Type", "application/json")
-	if err := c.auth.authenticate(r, body); err != nil {
+	if err := c.auth.Authenticate(r, body); err != nil {
 		return err
 	}
 	err = c.send(r, response)
-	c.auth.observe(statusOf(err))
+	c.auth.Observe(statusOf(err))
 	return err
 }
 

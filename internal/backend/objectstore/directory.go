@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"millrace/internal/backend/objectstore/internal/transfer"
 	"millrace/internal/base/human"
 	"millrace/internal/storage/bucketio"
 	"millrace/internal/storage/volume"
@@ -35,15 +36,15 @@ const (
 
 // directory is a bucket whose objects are files.
 type directory struct {
-	requests
+	transfer.Requests
 	root  rootGuard
 	slots chan struct{}
 	tidy  sync.Once
 }
 
 func openDirectory(root string, clock host.Clock) *directory {
-	d := &directory{root: rootGuard{path: filepath.Clean(root)}, requests: newRequests(clock, new(link)),
-		slots: make(chan struct{}, maxFileRequests)}
+	d := &directory{root: rootGuard{path: filepath.Clean(root)}, slots: make(chan struct{}, maxFileRequests),
+		Requests: transfer.NewRequests(clock, new(transfer.Link))}
 	// The first request may come long after an unmount, so the root is identified now. That request reports any error.
 	_, _ = inBackground(d, clock.Now().Add(time.Second), func(context.Context) (none struct{}, _ error) {
 		return none, d.root.check()
@@ -51,7 +52,7 @@ func openDirectory(root string, clock host.Clock) *directory {
 	return d
 }
 
-func (d *directory) Close() { d.close() }
+func (d *directory) Close() { d.Cancel() }
 
 // storedName returns the name of an object's file. A topic's name is part of some, and Windows reserves names such as CON.
 func storedName(name string) string {
@@ -75,7 +76,7 @@ func objectName(stored string) string {
 
 // inBackground runs file operations, which cannot be interrupted, and abandons them when they stall.
 func inBackground[T any](d *directory, deadline host.Instant, do func(context.Context) (T, error)) (none T, _ error) {
-	ctx, cancel := d.begin(deadline)
+	ctx, cancel := d.Begin(deadline)
 	defer cancel()
 	var value T
 	done := make(chan error, 1)
@@ -117,7 +118,7 @@ func read[T any](d *directory, deadline host.Instant, do func(context.Context) (
 }
 
 func (d *directory) Put(name string, data []byte, ifAbsent bool, deadline host.Instant) error {
-	body, end := lend(data)
+	body, end := transfer.Lend(data)
 	defer end()
 	_, err := inBackground(d, deadline, func(ctx context.Context) (none struct{}, _ error) {
 		root, err := d.root.open(true)
@@ -128,7 +129,7 @@ func (d *directory) Put(name string, data []byte, ifAbsent bool, deadline host.I
 		d.tidy.Do(func() { tidyStaging(root) })
 		staged := path.Join(staging, rand.Text())
 		defer func() { _ = remove(root, staged) }()
-		if err := stage(root, staged, withProgress(ctx, io.NopCloser(body))); err != nil {
+		if err := stage(root, staged, transfer.WithProgress(ctx, io.NopCloser(body))); err != nil {
 			return none, err
 		}
 		if err := publish(root, staged, storedName(name), ifAbsent); err != nil {
@@ -209,8 +210,8 @@ func syncDirectory(root *os.Root, name string) error {
 }
 
 func (d *directory) Get(name string, position int64, into []byte, deadline host.Instant) (int, error) {
-	l := &loan{data: into}
-	defer l.end()
+	l := transfer.NewLoan(into)
+	defer l.End()
 	return read(d, deadline, func(ctx context.Context) (int, error) {
 		f, err := osfile.Open(d.file(name), os.O_RDONLY, 0)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -220,7 +221,7 @@ func (d *directory) Get(name string, position int64, into []byte, deadline host.
 		}
 		defer f.Close()
 		section := io.NopCloser(io.NewSectionReader(f, position, int64(len(into))))
-		n, err := io.Copy(io.NewOffsetWriter(l, 0), withProgress(ctx, section))
+		n, err := io.Copy(io.NewOffsetWriter(l, 0), transfer.WithProgress(ctx, section))
 		return int(n), err
 	})
 }

@@ -1,15 +1,18 @@
-package objectstore
+package objectstore_test
 
 import (
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"millrace/internal/backend/objectstore"
+	"millrace/internal/backend/objectstore/storetest"
 )
 
 func listNames(t *testing.T, address string) (names []string) {
 	t.Helper()
-	page, err := open(t, address).List("", "", deadline)
+	page, err := storetest.Open(t, address).List("", "", deadline)
 	must(t, err)
 	for _, o := range page {
 		names = append(names, o.Name)
@@ -18,8 +21,8 @@ func listNames(t *testing.T, address string) (names []string) {
 }
 
 func TestNamesThatWindowsReserves(t *testing.T) {
-	address := DirectoryURL(filepath.Join(t.TempDir(), "My Bucket"))
-	b := open(t, address)
+	address := objectstore.DirectoryURL(filepath.Join(t.TempDir(), "My Bucket"))
+	b := storetest.Open(t, address)
 	want := []string{"topics/CON/1", "topics/a./1", "topics/a/1", "topics/a:b", "topics/nul.txt"}
 	for _, name := range want {
 		must(t, b.Put(name, []byte(name), true, deadline))
@@ -41,11 +44,11 @@ func TestNamesThatWindowsReserves(t *testing.T) {
 
 func TestFilesOfFinderAreNoObjects(t *testing.T) {
 	dir := t.TempDir()
-	must(t, open(t, DirectoryURL(dir)).Put("backups/1", digits, false, deadline))
+	must(t, storetest.Open(t, objectstore.DirectoryURL(dir)).Put("backups/1", digits, false, deadline))
 	for _, name := range []string{".DS_Store", "._1"} {
 		must(t, os.WriteFile(filepath.Join(dir, "backups", name), nil, 0o600))
 	}
-	if got, want := listNames(t, DirectoryURL(dir)), []string{"backups/1"}; !slices.Equal(got, want) {
+	if got, want := listNames(t, objectstore.DirectoryURL(dir)), []string{"backups/1"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -39,7 +39,8 @@ func (s *Server) buildAPIs() []api {
 		{Group: openapi.New(), also: onREST, index: openapi.Path},
 	}
 	if s.config.Console != ConsoleOff {
-		list = append(list, api{Group: s.consoleGroup(schemas), index: consolePath, relayed: s.ConsoleURL() != ""})
+		console := s.consoleGroup(schemas)
+		list = append(list, api{Group: console, index: endpoint.ConsolePath, relayed: s.ConsoleURL() != ""})
 	}
 	for _, build := range s.config.More {
 		list = append(list, api{Group: build(s), also: onREST})

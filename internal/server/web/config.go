@@ -90,7 +90,7 @@ func (c *Config) normalize() error {
 	if !slices.Contains([]string{"", ConsoleOn, ConsoleRead, ConsoleOff}, c.Console) {
 		return invalid("--console", c.Console, "not one of on, read, off")
 	}
-	if err := checkConsoleBuilt(); err != nil && c.Console != "" && c.Console != ConsoleOff {
+	if err := Console.Check(); err != nil && c.Console != "" && c.Console != ConsoleOff {
 		return &SettingError{"--console", c.Console, err, ErrConfig}
 	}
 	for kind, addr := range c.addresses() {

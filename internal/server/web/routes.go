@@ -52,7 +52,7 @@ func (s *Server) mainHandler(apis *front) http.Handler {
 		case path == "/" && r.Method == http.MethodGet && strings.Contains(accept, "text/html"):
 			if s.offersConsole(apis, r) {
 				w.Header().Set("Vary", "Accept")
-				http.Redirect(w, r, endpoint.PathPrefix(r)+consolePath, http.StatusFound)
+				http.Redirect(w, r, endpoint.PathPrefix(r)+endpoint.ConsolePath, http.StatusFound)
 				return
 			}
 		case path == "/" && r.Method != http.MethodPost && !strings.Contains(accept, "json"):

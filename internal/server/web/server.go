@@ -15,6 +15,7 @@ import (
 
 	"millrace/internal/api/adminapi"
 	"millrace/internal/server/web/bridge"
+	"millrace/internal/server/web/endpoint"
 	"millrace/internal/server/web/memory"
 	"millrace/node"
 	"millrace/node/schemas"
@@ -190,7 +191,7 @@ func (s *Server) ConsoleURL() string {
 	if s.URL() == "" || s.config.APIs == APIsOff || s.config.Console == ConsoleOff {
 		return ""
 	}
-	return s.URL() + consolePath
+	return s.URL() + endpoint.ConsolePath
 }
 
 func (s *Server) apiURL(kind addressKind) string {

@@ -16,7 +16,7 @@ import (
 )
 
 // hintCookie keeps the ID token for the provider's logout. It is encrypted, because a listener may accept it as a bearer token.
-var hintCookie = splitCookie{"millrace_logout_hint", logoutPath}
+var hintCookie = splitCookie{"millrace_logout_hint", endpoint.LogoutPath}
 
 // maxHintBytes limits the session and the hint together, so that the hint does not take a request beyond the 8 KiB of common proxies.
 const maxHintBytes = 2 * cookieBytes
@@ -33,12 +33,14 @@ func newSignOn(c *Config) (*signOn, error) {
 	if settings == nil {
 		return nil, err
 	}
-	flow, err := sso.New(settings.OpenIDClient, callbackPath)
+	flow, err := sso.New(settings.OpenIDClient, endpoint.CallbackPath)
 	if err != nil {
 		return nil, err
 	}
 	if c.Listen == "" || c.APIs == APIsOff || c.Console == ConsoleOff {
 		c.Log.Warn("single sign-on is configured, but this broker serves no console; only its checks of bearer tokens apply")
+	} else if err := Console.Check(); err != nil {
+		return nil, fmt.Errorf("%s: %w", config.SSOIssuer, err)
 	}
 	return &signOn{flow, settings.Session}, nil
 }
@@ -142,7 +144,7 @@ func (s *Server) idTokenOf(r *http.Request, session *node.Login) string {
 // leaveProvider returns the page that ends the user's session at the provider, or why there is none.
 func (s *Server) leaveProvider(w http.ResponseWriter, r *http.Request, session *node.Login) (string, error) {
 	hintCookie.clear(w, r)
-	to, err := s.signOn.LogoutURL(r.Context(), s.idTokenOf(r, session), endpoint.BaseURL(r)+loginPath)
+	to, err := s.signOn.LogoutURL(r.Context(), s.idTokenOf(r, session), endpoint.BaseURL(r)+endpoint.LoginPath)
 	switch {
 	case err != nil:
 		return "", s.signOnFailure(r, fmt.Errorf("logout: %w", err))

@@ -1,11 +1,13 @@
 package wiring
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"sync"
 	"time"
 
+	"millrace/internal/base/driver"
 	"millrace/internal/client/clientconfig"
 	"millrace/net/resolve"
 	"millrace/node/host"
@@ -24,6 +26,9 @@ func SourceDialer(h *host.Host) host.Dialer {
 			return nil, fmt.Errorf("%s is not a properties file on this broker: every broker needs the file of --source-config at that path", file)
 		}
 		c, err := clientconfig.Load(file)
+		if missing, ok := errors.AsType[*driver.MissingError](err); ok {
+			return nil, fmt.Errorf("%s: %w", file, missing)
+		}
 		if err != nil { // the cause may quote the file, which the client must not see
 			h.Log.Debug("invalid client properties of a mirror", "reason", err)
 			return nil, fmt.Errorf("%s or a file that it names is unreadable or invalid on this broker: `millrace mirror check` there shows why", file)

@@ -1,90 +1,44 @@
-//go:build !wasip1
-
 package wiring
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 
-	"millrace/internal/backend/icebergrest"
-	"millrace/internal/backend/objectstore"
-	"millrace/internal/backend/parquetfile"
-	"millrace/internal/format/schema/jsonschema"
-	"millrace/internal/system/dirorigin"
-	"millrace/internal/system/osfile"
-	"millrace/internal/table/tablebackend"
+	"millrace/internal/base/driver"
 	"millrace/node"
 	"millrace/node/config"
 	"millrace/node/host"
 )
 
-// openTables sets up the storage and the catalog of Iceberg tables. It sends no request and creates no directory.
-func (o *Options) openTables(c *node.Config, h host.Host) error {
-	b := &tablebackend.Backend{Files: parquetfile.Files{}, ParseConnect: jsonschema.ParseConnect}
-	if err := o.openTableCatalog(b); err != nil {
-		return fmt.Errorf("%w: %s: %w", node.ErrConfig, config.TableCatalogURL, err)
-	}
-	address := strings.TrimSpace(o.Properties[config.TableURL])
-	if address == "" {
-		if o.Disk != nil || len(c.Peers) > 1 {
-			return nil
-		}
-		address = objectstore.DirectoryURL(filepath.Join(c.DataDir, "tables"))
-	}
-	bucket, err := objectstore.Open(address, h.Clock)
-	if err != nil {
-		return fmt.Errorf("%w: %s: %w", node.ErrConfig, config.TableURL, err)
-	}
-	u, _ := osfile.ParseURL(address) // Open has parsed it
-	b.Bucket, b.URL = bucket, objectstore.Location(u)
-	b.Endpoint, b.Region = u.Query().Get("endpoint"), u.Query().Get("region")
-	c.Tables = b
-	if marker := o.tableMarker(c); marker != "" {
-		copied, err := dirorigin.Copied(marker, b.URL)
-		if copied {
-			b.CopiedMarker = marker
-		}
-		return err
-	}
-	return nil
+// TableDriver opens what Iceberg tables need from a real machine.
+type TableDriver interface {
+	// Open sets up the storage and the catalog of tables. It sends no request and creates no directory.
+	Open(*Options, *node.Config, host.Host) error
+	// MarkOrigin is Options.MarkTableOrigin.
+	MarkOrigin(*Options, *node.Config, host.Host)
 }
 
-// tableMarker returns the file that tells the data directory from its copies, or "". The default storage needs none,
-// because it is copied with the directory.
-func (o *Options) tableMarker(c *node.Config) string {
-	if o.Disk != nil || strings.TrimSpace(o.Properties[config.TableURL]) == "" {
-		return ""
+// Tables holds the driver that package drivers/tables registers.
+var Tables = driver.NewSlot[TableDriver](driver.Tables)
+
+// openTables opens the tables' storage and catalog. Without the driver, it refuses the configs that name them.
+func (o *Options) openTables(c *node.Config, h host.Host) error {
+	tables, missing := Tables.Get()
+	if missing == nil {
+		return tables.Open(o, c, h)
 	}
-	return filepath.Join(c.DataDir, "tables.origin")
+	for _, name := range []string{config.TableURL, config.TableCatalogURL} {
+		if strings.TrimSpace(o.Properties[name]) != "" {
+			return fmt.Errorf("%w: %s: %w", node.ErrConfig, name, missing)
+		}
+	}
+	return nil
 }
 
 // MarkTableOrigin records that this data directory writes the tables, so that a copy of it can be detected.
-// It runs after the start, because a new data directory must be empty. A full disk must not prevent a start.
+// It runs after the start, because a new data directory must be empty.
 func (o *Options) MarkTableOrigin(c *node.Config, h host.Host) {
-	b, ok := c.Tables.(*tablebackend.Backend)
-	if marker := o.tableMarker(c); ok && marker != "" {
-		if err := dirorigin.Mark(marker, b.URL); err != nil {
-			h.Log.Warn("cannot mark the data directory as the writer of its tables", "error", err)
-		}
+	if tables, missing := Tables.Get(); missing == nil {
+		tables.MarkOrigin(o, c, h)
 	}
-}
-
-func (o *Options) openTableCatalog(b *tablebackend.Backend) error {
-	get := func(name string) string { return strings.TrimSpace(o.Properties[name]) }
-	if get(config.TableCatalogURL) == "" {
-		return nil
-	}
-	client, err := icebergrest.New(icebergrest.Config{
-		URL: get(config.TableCatalogURL), Warehouse: get(config.TableCatalogWarehouse),
-		Auth: get(config.TableCatalogAuth), Token: get(config.TableCatalogToken),
-		OAuthURL: get(config.TableOAuthURL), Scope: get(config.TableOAuthScope),
-		ClientID: get(config.TableOAuthClientID), ClientSecret: get(config.TableOAuthClientSecret),
-		Region: get(config.TableSigV4Region), Service: get(config.TableSigV4Service),
-	})
-	if err != nil {
-		return err
-	}
-	b.Catalog, b.CloseCatalog = client, client.Close
-	return nil
 }

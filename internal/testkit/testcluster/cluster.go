@@ -16,6 +16,7 @@ import (
 
 	"millrace"
 	"millrace/internal/backend/objectstore"
+	"millrace/internal/server/wiring"
 	"millrace/internal/testkit/testcluster/disk"
 	"millrace/internal/testkit/testcluster/memnet"
 	"millrace/node/config"
@@ -215,7 +216,7 @@ func (c *Cluster) Close() error {
 
 // shareTables gives all brokers the same directory for Iceberg tables. The first table creates it.
 func (c *Cluster) shareTables() {
-	if c.options.InMemory || c.options.Properties[config.TableURL] != "" || config.CheckTablesBuilt() != nil {
+	if c.options.InMemory || c.options.Properties[config.TableURL] != "" || wiring.Tables.Check() != nil {
 		return
 	}
 	dir := filepath.Join(c.options.Dir, "tables")

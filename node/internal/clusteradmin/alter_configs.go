@@ -143,6 +143,9 @@ func admitTable(c *core.Request, topic string, before, after catalog.Configs) ca
 		return catalog.Result{Error: wire.ErrInvalidConfig, Message: "internal topics cannot have a table"}
 	case !c.Authorized(core.OnTopic(access.Read, topic)):
 		return catalog.Result{Error: wire.ErrTopicAuthorizationFailed, Message: config.TableEnable + "=true needs READ on the topic"}
+	case core.TablesDriver.Check() != nil:
+		message := fmt.Sprintf("%s: %v", config.TableEnable, core.TablesDriver.Check())
+		return catalog.Result{Error: wire.ErrInvalidConfig, Message: message}
 	}
 	return catalog.Result{}
 }

@@ -85,7 +85,7 @@ func (b *Broker) ServeAdmin(payload []byte) ([]byte, error) {
 func (c *Request) dispatchAdmin(name string, request []byte) ([]byte, error) {
 	call, ok := c.Broker.registry.adminCalls[name]
 	if !ok {
-		return nil, adminapi.UnknownCall(name)
+		return nil, unregisteredCall(name)
 	}
 	if call.permission != nil {
 		if code := c.Authorize(*call.permission); code != wire.ErrNone {

@@ -142,6 +142,10 @@ func (b *Broker) serve() error {
 		closeListeners(opened)
 		return err
 	}
+	if err := b.registry.checkMetadata(b.Store.Catalog()); err != nil {
+		closeListeners(opened)
+		return err
+	}
 	if err := b.KeyStores.start(b.Store, b.Config.NodeID); err != nil {
 		closeListeners(opened)
 		return err

@@ -34,6 +34,9 @@ type Feature struct {
 
 	// Init runs before the data directory is opened. An error aborts the start.
 	Init func() error
+	// CheckMetadata runs once the broker has registered, and so has the current cluster metadata. An error aborts the
+	// start, before any feature has started.
+	CheckMetadata func(*catalog.Image) error
 	// Start runs after the broker has registered with the cluster and before it accepts clients.
 	Start func()
 	// Drain runs when the broker begins to stop, before leaderships move and connections close. It may wait for clients until the
@@ -200,6 +203,17 @@ func (r *registry) init() error {
 	for _, f := range r.features {
 		if f.Init != nil {
 			if err := f.Init(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (r *registry) checkMetadata(image *catalog.Image) error {
+	for _, f := range r.features {
+		if f.CheckMetadata != nil {
+			if err := f.CheckMetadata(image); err != nil {
 				return err
 			}
 		}

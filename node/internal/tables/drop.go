@@ -18,7 +18,7 @@ import (
 	"millrace/node/internal/tables/commit"
 )
 
-const droppedDocuments = "tables/dropped/"
+const droppedDocuments = core.DroppedTables
 
 // droppedTable is the decision to delete the files of a table. It replaces the table's pointer in one command.
 type droppedTable struct {

@@ -100,6 +100,13 @@ type Service struct {
 	statusCall  core.LeaderCall[adminapi.TableRequest, statusResponse]
 }
 
+func init() {
+	core.TablesDriver.Register(func(b *core.Broker, registry any) (core.Feature, core.ProblemFilter) {
+		s := New(b, registry.(*schemalog.Service))
+		return s.Feature, s.FilterProblems
+	})
+}
+
 // New returns the feature for a broker.
 func New(b *core.Broker, r Registry) *Service {
 	s := &Service{broker: b, registry: r}

@@ -20,6 +20,7 @@ import (
 	"millrace/internal/testkit/verdict"
 	"millrace/internal/testkit/verdict/harness"
 	"millrace/internal/testkit/verdict/render"
+	"millrace/internal/testkit/verdict/render/reportfile"
 	"millrace/node/config"
 )
 
@@ -216,7 +217,8 @@ func runProgram(c *cobra.Command, s *cli.Session, f *chaosFlags, p *programFlags
 		return cmp.Or(c.Context().Err(), error(&cli.Failure{Exit: cli.ExitFailed, Message: err.Error()}))
 	}
 	s.Note("")
-	err = errors.Join(s.Print(report, func() error { return render.Text(s.Out, report) }), render.JUnit(junit, report), render.HTML(html, report))
+	err = errors.Join(s.Print(report, func() error { return render.Text(s.Out, report) }),
+		reportfile.JUnit(junit, report), reportfile.HTML(html, report))
 	if err != nil || report.Passed {
 		return err
 	}

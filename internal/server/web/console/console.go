@@ -15,7 +15,7 @@ import (
 )
 
 // Root is the path of the console's first page.
-const Root = "/ui/"
+const Root = endpoint.ConsolePath
 
 // Options configure the console.
 type Options struct {

@@ -13,9 +13,9 @@ import (
 
 // The paths that the server gives to browsers and to the identity provider.
 const (
-	LoginPath    = Root + "login"
-	LogoutPath   = Root + "logout"
-	CallbackPath = Root + "sso/callback"
+	LoginPath    = endpoint.LoginPath
+	LogoutPath   = endpoint.LogoutPath
+	CallbackPath = endpoint.CallbackPath
 )
 
 func sessionRoutes() []route {

@@ -1,6 +1,3 @@
-// Package render writes a [verdict.Report] as text for a terminal, as JUnit XML, and as an HTML timeline without scripts or
-// external resources. Ids, topic names and the program's output are untrusted: each format escapes them, and control
-// characters are written as in JSON.
-//
-// The wasip1 target has only the text, because a template makes the linker keep every method of the program.
+// Package render writes a [verdict.Report] as text for a terminal, and has the wording that package reportfile shares.
+// Ids, topic names and the program's output are untrusted, so control characters are written as in JSON.
 package render

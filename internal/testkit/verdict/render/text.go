@@ -18,14 +18,14 @@ func Text(w io.Writer, r *verdict.Report) error {
 	var b strings.Builder
 	showOutput := false
 	for _, f := range r.Findings {
-		fmt.Fprintf(&b, "%s  %s\n", severity(f), human.OneLine(f.Title))
-		writeRows(&b, "      ", details(f))
+		fmt.Fprintf(&b, "%s  %s\n", Severity(f), human.OneLine(f.Title))
+		WriteRows(&b, "      ", Details(f))
 		b.WriteByte('\n')
 		showOutput = showOutput || (f.Fails && (f.Check == verdict.CheckProgram || f.Check == verdict.CheckStall))
 	}
-	for _, s := range doubts(r) {
+	for _, s := range Doubts(r) {
 		fmt.Fprintf(&b, "INCONCLUSIVE  %s\n", human.OneLine(s.Reason))
-		writeRows(&b, "      ", filled(row{"fix", s.Fix}))
+		WriteRows(&b, "      ", filled(Row{"fix", s.Fix}))
 		b.WriteByte('\n')
 	}
 	if output := strings.TrimSpace(r.Output); showOutput && output != "" {
@@ -36,24 +36,25 @@ func Text(w io.Writer, r *verdict.Report) error {
 		}
 		b.WriteByte('\n')
 	}
-	writeRows(&b, "", summary(r))
-	fmt.Fprintf(&b, "\n%s\n", human.OneLine(headline(r)))
+	WriteRows(&b, "", Summary(r))
+	fmt.Fprintf(&b, "\n%s\n", human.OneLine(Headline(r)))
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
 // row is a labelled line of a report.
-type row struct{ Label, Text string }
+type Row struct{ Label, Text string }
 
-func writeRows(b *strings.Builder, indent string, rows []row) {
+// WriteRows writes each row on a line of its own.
+func WriteRows(b *strings.Builder, indent string, rows []Row) {
 	for _, r := range rows {
 		fmt.Fprintf(b, "%s%-14s %s\n", indent, r.Label+":", human.OneLine(r.Text))
 	}
 }
 
 // filled returns the rows that have a text.
-func filled(rows ...row) []row {
-	var kept []row
+func filled(rows ...Row) []Row {
+	var kept []Row
 	for _, r := range rows {
 		if r.Text != "" {
 			kept = append(kept, r)
@@ -62,26 +63,29 @@ func filled(rows ...row) []row {
 	return kept
 }
 
-func severity(f verdict.Finding) string {
+// Severity names how serious a finding is.
+func Severity(f verdict.Finding) string {
 	if f.Fails {
 		return "FAIL"
 	}
 	return "WARN"
 }
 
-func details(f verdict.Finding) []row {
-	return filled(row{"example", f.Example}, row{"after fault", faultText(f.Fault)}, row{"likely cause", f.Cause}, row{"fix", f.Fix})
+// Details returns the rows that explain a finding.
+func Details(f verdict.Finding) []Row {
+	return filled(Row{"example", f.Example}, Row{"after fault", FaultText(f.Fault)}, Row{"likely cause", f.Cause}, Row{"fix", f.Fix})
 }
 
-func faultText(f *verdict.Fault) string {
+// FaultText describes a fault.
+func FaultText(f *verdict.Fault) string {
 	if f == nil {
 		return ""
 	}
 	return fmt.Sprintf("%s (at %v)", f.Text, f.At)
 }
 
-// doubts returns the distinct reasons why a run is inconclusive.
-func doubts(r *verdict.Report) (all []verdict.Skip) {
+// Doubts returns the distinct reasons why a run is inconclusive.
+func Doubts(r *verdict.Report) (all []verdict.Skip) {
 	for _, s := range r.Skipped {
 		if r.Inconclusive && s.Needed && !slices.ContainsFunc(all, func(o verdict.Skip) bool { return o.Reason == s.Reason }) {
 			all = append(all, s)
@@ -111,7 +115,8 @@ func claimOf(e verdict.Expectation) string {
 	return claim
 }
 
-func headline(r *verdict.Report) string {
+// Headline states the result of a run.
+func Headline(r *verdict.Report) string {
 	result, claim := "FAILED", claimOf(r.Expect)
 	if r.Passed {
 		result = "PASSED"
@@ -142,7 +147,8 @@ func replayed(r *verdict.Report) string {
 	return list(faults)
 }
 
-func summary(r *verdict.Report) []row {
+// Summary returns the rows that describe a run.
+func Summary(r *verdict.Report) []Row {
 	var topics, clients, phases []string
 	for _, t := range r.Topics {
 		text := fmt.Sprintf("%d in %s", t.Records, t.Name)
@@ -192,10 +198,10 @@ func summary(r *verdict.Report) []row {
 			missed = append(missed, t.Name)
 		}
 	}
-	return filled(row{"records", list(topics)}, row{"clients", list(clients)}, row{"cycle", strings.Join(r.Cycle, ", ")}, row{"faults", faults},
-		row{"reached", strings.Join(reached, ", ")}, row{"exited after", list(fatal)},
-		row{"stalled after", list(stalled)}, row{"not reached", list(missed)}, row{"not checked", list(unchecked(r, instances))},
-		row{"longest stall", stallText(r.Stall)}, row{"time", fmt.Sprintf("%v: %s", r.Took, list(phases))}, row{"replay", r.Replay})
+	return filled(Row{"records", list(topics)}, Row{"clients", list(clients)}, Row{"cycle", strings.Join(r.Cycle, ", ")}, Row{"faults", faults},
+		Row{"reached", strings.Join(reached, ", ")}, Row{"exited after", list(fatal)},
+		Row{"stalled after", list(stalled)}, Row{"not reached", list(missed)}, Row{"not checked", list(unchecked(r, instances))},
+		Row{"longest stall", StallText(r.Stall)}, Row{"time", fmt.Sprintf("%v: %s", r.Took, list(phases))}, Row{"replay", r.Replay})
 }
 
 // unchecked lists what the result says nothing about.
@@ -223,14 +229,15 @@ func unchecked(r *verdict.Report, instances int) (all []string) {
 	return all
 }
 
-func stallText(s verdict.Stall) string {
+// StallText describes a time without progress.
+func StallText(s verdict.Stall) string {
 	switch {
 	case s.Length == 0:
 		return ""
 	case s.Fault == nil:
 		return fmt.Sprintf("%v from %v", s.Length, s.At)
 	}
-	return strings.TrimSpace(fmt.Sprintf("%v after: %s. %s", s.Length, faultText(s.Fault), s.Cause))
+	return strings.TrimSpace(fmt.Sprintf("%v after: %s. %s", s.Length, FaultText(s.Fault), s.Cause))
 }
 
 // list joins the first few items.

@@ -1,0 +1,3 @@
+package schemacmd_test
+
+import _ "millrace/drivers/console" // the tests compare the commands with the console

@@ -1,0 +1,3 @@
+package startcmd
+
+import _ "millrace/drivers/all" // as in the binary
