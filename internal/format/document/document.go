@@ -80,6 +80,8 @@ type Document struct {
 	// own is the document's buffer while Text belongs to the caller of Parse.
 	own      []byte
 	borrowed bool
+	// compact means that Index has found no white space outside the strings.
+	compact bool
 }
 
 // Reset empties the document. Its text and values become invalid.
@@ -91,6 +93,7 @@ func (d *Document) Reset() {
 		d.Text, d.nodes = nil, nil
 	}
 	d.Text, d.nodes = d.Text[:0], d.nodes[:0]
+	d.compact = false
 	d.notes.trim()
 }
 
@@ -246,6 +249,14 @@ func (v Value) Retype(k Kind) { v.d.nodes[v.at].kind = k }
 func (v Value) Raw() []byte {
 	n := &v.d.nodes[v.at]
 	return v.d.Text[n.start:n.end]
+}
+
+// AppendCompact appends the value's JSON without the white space outside its strings.
+func (v Value) AppendCompact(b []byte) []byte {
+	if v.d.compact {
+		return append(b, v.Raw()...)
+	}
+	return AppendCompact(b, v.Raw())
 }
 
 // Unquoted returns the text of a value in quotes. It allocates only if there are escapes.

@@ -54,7 +54,7 @@ func (d *Document) Index() error {
 	}
 	p := parser{text: text, nodes: d.nodes, indexed: d.Indexed}
 	valid := p.whole()
-	d.nodes = p.nodes
+	d.nodes, d.compact = p.nodes, !p.spaced
 	switch {
 	case len(d.nodes) >= maxNodes:
 		return ErrTooLarge

@@ -114,7 +114,8 @@ func Unquote(quoted []byte, buffer *[]byte) ([]byte, error) {
 
 // HasHalfSurrogate reports whether a string of a valid JSON text has an escape that is no character.
 func HasHalfSurrogate(text []byte) bool {
-	mayHave := bytes.Contains(text, []byte(`\ud`)) || bytes.Contains(text, []byte(`\uD`))
+	mayHave := bytes.Contains(text, []byte(`\u`)) && // one search suffices for most texts
+		(bytes.Contains(text, []byte(`\ud`)) || bytes.Contains(text, []byte(`\uD`)))
 	return mayHave && !jsontext.Value(text).IsValid(jsontext.AllowDuplicateNames(true))
 }
 

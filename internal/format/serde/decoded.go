@@ -65,7 +65,7 @@ func (d *Decoded) Violation() string {
 // checked.
 func AppendPayload(b []byte, s schema.Schema, v document.Value, o schema.Options, violates bool) ([]byte, error) {
 	if violates && s.Type() == schema.JSON {
-		return document.AppendCompact(b, v.Raw()), nil
+		return v.AppendCompact(b), nil
 	}
 	return s.AppendValue(b, v, o)
 }

@@ -253,7 +253,7 @@ func ParseData(data document.Value) ([]byte, error) {
 		}
 		return decoded, nil
 	}
-	return document.AppendCompact(make([]byte, 0, len(data.Raw())), data.Raw()), nil
+	return data.AppendCompact(make([]byte, 0, len(data.Raw()))), nil
 }
 
 // ParseBase64 decodes a string in base64, with or without its padding.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -23,9 +22,6 @@ const (
 	// freePollRecordsMax applies to a backlog that goes to a pipe or file, without a group. The client fetches again
 	// only once a response was polled entirely, so smaller polls would leave it idle.
 	freePollRecordsMax = 100_000
-	// heapFloor is allocated and never touched while a backlog is read. The heap is otherwise so small that the
-	// collector runs for each response, and takes a quarter of the time.
-	heapFloor = 32 << 20
 )
 
 // quietTime is the idle time after which a terminal shows that the command is waiting.
@@ -51,11 +47,12 @@ func (c *consumer) loop(ctx context.Context) error {
 	last := time.Now()
 	waiting := c.noteWaiting()
 	defer waiting.Stop()
-	var floor []byte // set once there has been a backlog
-	defer func() { runtime.KeepAlive(floor) }()
+	var floor heapFloor
+	defer floor.release()
+	hadBacklog := false
 	for {
 		limit := int64(pollRecordsMax)
-		if floor != nil && c.o.group == "" && c.o.shareGroup == "" && !c.o.print.terminal {
+		if hadBacklog && c.o.group == "" && c.o.shareGroup == "" && !c.o.print.terminal {
 			limit = freePollRecordsMax
 		}
 		if c.o.count > 0 && !c.o.selects() {
@@ -65,8 +62,9 @@ func (c *consumer) loop(ctx context.Context) error {
 		if err != nil || fetches == nil {
 			return err
 		}
-		if floor == nil && fetches.NumRecords() >= pollRecordsMax {
-			floor = make([]byte, heapFloor)
+		if !hadBacklog && isBacklog(fetches) {
+			hadBacklog = true
+			floor.raise()
 		}
 		before := c.printed.Load()
 		err = c.printRecords(ctx, fetches)
@@ -83,6 +81,13 @@ func (c *consumer) loop(ctx context.Context) error {
 			}
 		}
 	}
+}
+
+// isBacklog reports whether a poll has many records, or large ones.
+func isBacklog(fetches kgo.Fetches) bool {
+	bytes := 0
+	fetches.EachRecord(func(r *kgo.Record) { bytes += len(r.Key) + len(r.Value) })
+	return bytes >= manyBytes || fetches.NumRecords() >= pollRecordsMax
 }
 
 // searchesBacklog reports whether a search is still reading old records. That time does not count for --timeout,

@@ -57,6 +57,7 @@ type produceOptions struct {
 	replaceNewer bool
 	older        *olderLines
 	limit        batchLimit
+	floor        heapFloor
 }
 
 // lineBytesMax limits an input line, far above any broker's default record size.
@@ -265,6 +266,7 @@ func produce(ctx context.Context, s *cli.Session, o produceOptions, values []str
 	if o.keepPartition && !o.newTopic {
 		o.partitions = countPartitions(ctx, s, o.topic)
 	}
+	defer o.floor.release()
 	input, err := recordSource(ctx, s, &o, values)
 	if err != nil {
 		return err

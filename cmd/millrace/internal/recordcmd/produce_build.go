@@ -54,6 +54,10 @@ type recordBuilder struct {
 	remarks, partRemarks schema.Remarks
 	// violates means that the last line is marked as breaking its schema.
 	violates bool
+	// validated is set if the lines are known to pass their JSON Schema.
+	validated *validatedChunk
+	// shortened means that a value's payload was shorter than its text.
+	shortened bool
 }
 
 // optionsOf returns the options with which to encode a key or value, after which addRemarks must be called.
@@ -134,8 +138,14 @@ func (b *recordBuilder) encodeText(e *encoder, r *kgo.Record) (err error) {
 		}
 	}
 	data := schema.AppendHeader(b.arena.free(len(text)), e.id)
-	data, err = schema.AppendText(data, e.parsed, bytes.TrimSpace(text), b.optionsOf(e))
-	b.addRemarks(e)
+	header, text := len(data), bytes.TrimSpace(text)
+	if b.validated != nil && e.part == serde.Value {
+		data = b.validated.appendValue(data, text)
+	} else {
+		data, err = schema.AppendText(data, e.parsed, text, b.optionsOf(e))
+		b.addRemarks(e)
+	}
+	b.shortened = b.shortened || (e.part == serde.Value && len(data)-header != len(text))
 	e.part.Set(r, b.arena.keep(data))
 	e.part.DropSchemaHeader(r)
 	return e.explain(err)

@@ -60,7 +60,10 @@ type fileCheck struct {
 // checkFile reads every line as it will be written, and notes its findings in the input of the pass that writes.
 func (o *produceOptions) checkFile(ctx context.Context, s *cli.Session, file *os.File, written *recordInput) error {
 	c := &fileCheck{produceOptions: o, ages: o.expiry.newCheck()}
-	c.input = &recordInput{lines: true, checked: o.newer == nil}
+	c.input = &recordInput{lines: true, checked: o.newer == nil, firstPass: true}
+	if o.storesJSON() {
+		c.input.validated = new([]validatedChunk)
+	}
 	o.read(c.input, file)
 	var survey crlfSurvey
 	next := c.input.next
@@ -90,8 +93,11 @@ func (o *produceOptions) checkFile(ctx context.Context, s *cli.Session, file *os
 		return c.refuse(survey.doubtful, errBinaryCR)
 	}
 	o.lineEnds.crlf = true
+	if c.records == 0 {
+		s.Note("%s has no records", o.inputName())
+	}
 	c.samples.position = c.input.position
-	written.records, written.samples = c.records, &c.samples
+	written.records, written.samples, written.validated = c.records, &c.samples, c.input.validated
 	return c.end()
 }
 

@@ -35,10 +35,14 @@ type recordInput struct {
 	places *places
 	// checked is true if the records are not sent, so that their memory can be used again.
 	checked bool
+	// firstPass is true while a file is checked.
+	firstPass bool
 	// records is their number, or 0 if that is not known beforehand.
 	records int
 	// samples are those of a file.
 	samples *samples
+	// validated are the chunks of a file whose values have passed their JSON Schema. It is nil for other inputs.
+	validated *[]validatedChunk
 }
 
 // recordSource opens the input. It validates a regular file completely first, so that a bad line writes nothing.
@@ -83,6 +87,9 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 		input.next = o.noteExport(s, o.trimmed(input.next))
 		return input, nil
 	}
+	if st, err := file.Stat(); err == nil && st.Size() >= manyBytes {
+		o.floor.raise()
+	}
 	start, err := file.Seek(0, io.SeekCurrent)
 	if err == nil && input.lines {
 		err = o.checkHead(file, start)
@@ -99,6 +106,7 @@ func recordSource(ctx context.Context, s *cli.Session, o *produceOptions, values
 	}
 	counted := &countedFile{File: file}
 	o.read(input, counted)
+	input.ready = func() bool { return true } // so that the chunks are those of the check
 	input.next, input.fraction = o.noteExport(s, o.trimmed(input.next)), counted.fraction
 	return input, nil
 }

@@ -18,7 +18,8 @@ func (o *produceOptions) keyDelimiter() []byte {
 
 // skips reports whether a line holds no record. Unless it must be JSON or have a key, an empty line is an empty value.
 func (o *produceOptions) skips(line []byte) bool {
-	if len(bytes.TrimSpace(line)) > 0 {
+	startsWithText := len(line) > 0 && ' ' < line[0] && line[0] < utf8.RuneSelf
+	if startsWithText || len(bytes.TrimSpace(line)) > 0 {
 		return false
 	}
 	lacksKey := o.delimiter != "" && !bytes.Contains(line, o.keyDelimiter())

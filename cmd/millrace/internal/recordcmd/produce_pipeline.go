@@ -44,6 +44,8 @@ type inputLine struct {
 
 // chunk is the lines that one step builds.
 type chunk struct {
+	// index counts the chunks before it.
+	index   int
 	lines   []inputLine
 	records []kgo.Record
 }
@@ -57,10 +59,10 @@ func (o *produceOptions) eachLine(ctx context.Context, input *recordInput, use f
 	result := make(chan error, 2) // of a step and of the reader, whichever comes first
 	go func() {
 		steps := parallel.NewOrdered()
-		for number, more := 1, true; more; {
+		for index, number, more := 0, 1, true; more; index++ {
 			c := chunks.Get().(*chunk)
 			c.lines, more = readChunk(ctx, input, c.lines[:0], number)
-			number += len(c.lines)
+			c.index, number = index, number+len(c.lines)
 			err := steps.Go(func() func() error {
 				finish := o.buildChunk(c, input, use)
 				return func() error {
@@ -100,6 +102,11 @@ func readChunk(ctx context.Context, input *recordInput, lines []inputLine, numbe
 // buildChunk builds records up to builtBytes. The function that it returns passes on the lines, and builds the rest.
 func (o *produceOptions) buildChunk(c *chunk, input *recordInput, use func(*inputLine) error) (finish func() error) {
 	b, lines := recordBuilder{produceOptions: o}, c.lines
+	var hash uint64
+	if input.validated != nil {
+		hash = hashOf(lines)
+		b.validated = input.findValidated(c.index, hash)
+	}
 	records := append(c.records[:0], make([]kgo.Record, len(lines))...)
 	build := func(l *inputLine, r *kgo.Record) (size int) {
 		if l.unread || (input.lines && o.skips(l.text)) {
@@ -127,6 +134,9 @@ func (o *produceOptions) buildChunk(c *chunk, input *recordInput, use func(*inpu
 			if err := use(l); err != nil {
 				return err
 			}
+		}
+		if input.validated != nil && input.firstPass {
+			*input.validated = append(*input.validated, validatedChunk{hash, !b.shortened})
 		}
 		c.records = nil
 		if input.checked {

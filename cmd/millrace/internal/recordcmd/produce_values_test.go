@@ -5,6 +5,10 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"millrace/internal/format/schema"
+	"millrace/internal/format/schema/jsonschema"
+	"millrace/internal/format/serde"
 )
 
 // readValues returns the position and the text of each value, and then any error.
@@ -74,6 +78,40 @@ func TestEndlessInputsTakeBoundedMemory(t *testing.T) {
 	for i := range 2 * lineBytesMax / len(text) {
 		if value, err := input.next(); err != nil || len(value) != len(text)+2 {
 			t.Fatalf("element %d of an endless array: got %d bytes, %v; want %d", i, len(value), err, len(text)+2)
+		}
+	}
+}
+
+func TestChangedFileIsValidatedAgain(t *testing.T) {
+	parsed, err := jsonschema.Parse(schema.Source{Text: `{"properties":{"n":{"type":"integer"}}}`})
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := &produceOptions{format: "text", text: true, lineEnds: lineEnds{json: true}}
+	o.schemas.key, o.schemas.value = encoder{part: serde.Key}, encoder{part: serde.Value, id: 1, parsed: parsed}
+	var validated []validatedChunk
+	pass := func(text string, first bool) (last string) {
+		input := &recordInput{lines: true, firstPass: first, validated: &validated}
+		o.read(input, strings.NewReader(text))
+		err := o.eachLine(t.Context(), input, func(l *inputLine) error {
+			if l.err == nil {
+				last = string(l.record.Value[len(schema.AppendHeader(nil, 1)):])
+			}
+			return l.err
+		})
+		if err != nil {
+			return err.Error()
+		}
+		return last
+	}
+	start := strings.Repeat(`{"n":1}`+"\n", chunkLines)
+	pass(start+`{"n": 2}`, true)
+	if len(validated) != 2 || !validated[0].compact || validated[1].compact {
+		t.Fatalf("got the chunks %+v, want a compact one and another", validated)
+	}
+	for end, want := range map[string]string{`{"n": 2}`: `{"n":2}`, `{"n":""}`: "got string, want integer"} {
+		if got := pass(start+end, false); !strings.HasSuffix(got, want) {
+			t.Errorf("%s: got %q, want %q", end, got, want)
 		}
 	}
 }

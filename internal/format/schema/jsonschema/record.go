@@ -1,7 +1,6 @@
 package jsonschema
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"strconv"
@@ -47,10 +46,7 @@ func (s *parsed) AppendValue(b []byte, v document.Value, _ schema.Options) ([]by
 	if err := s.validate(v); err != nil {
 		return nil, err
 	}
-	if bytes.IndexByte(v.Raw(), ' ') < 0 && !bytes.ContainsAny(v.Raw(), "\t\r\n") {
-		return append(b, v.Raw()...), nil
-	}
-	return document.AppendCompact(b, v.Raw()), nil
+	return v.AppendCompact(b), nil
 }
 
 // pathOfHalfSurrogate locates the first such string in a value that has one.

@@ -46,7 +46,7 @@ func EncodeString(data document.Value, _ *schema.Remarks) ([]byte, error) {
 
 // EncodeJSON removes white space, so that equal keys get the same partition.
 func EncodeJSON(data document.Value, _ *schema.Remarks) ([]byte, error) {
-	return document.AppendCompact(make([]byte, 0, len(data.Raw())), data.Raw()), nil
+	return data.AppendCompact(make([]byte, 0, len(data.Raw()))), nil
 }
 
 // NewFrame returns the beginning of Confluent's wire format, with room for the payload of some JSON.

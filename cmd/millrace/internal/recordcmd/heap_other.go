@@ -1,0 +1,5 @@
+//go:build !linux
+
+package recordcmd
+
+func preferHugePages([]byte) {}
