@@ -144,7 +144,7 @@ func (x *neighbours) newTeam(user string) *team {
 		addresses = append(addresses, x.brokers[id].node.Name()+saslPort)
 	}
 	return &team{x, client.New(x.t.host, client.Options{
-		Name: user + "-team", Brokers: addresses, Coders: x.t.coders, Roams: true,
+		Name: user + "-team", Brokers: addresses, Coders: x.t.coders,
 		Login:    &client.Login{Mechanism: config.Plain, User: user, Password: user},
 		Violated: func(err error) { x.t.violate(clientCheck(err), "the %s team: %w", user, err) },
 	})}
