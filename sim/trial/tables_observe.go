@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"millrace/internal/table/iceberg"
+	"millrace/internal/table/iceberg/avromanifest"
 	"millrace/internal/table/tabledata"
 	"millrace/sim/internal/checks"
 )
@@ -178,7 +179,7 @@ func (s *tableStorage) addReachable(snapshot iceberg.Snapshot, reachable map[str
 	reachable[list] = true
 	data, err := s.get(list)
 	if _, cached := s.lists[list]; err == nil && !cached {
-		s.lists[list], err = iceberg.ReadManifestList(data)
+		s.lists[list], err = avromanifest.ReadManifestList(data)
 	}
 	if err != nil {
 		return err
@@ -191,7 +192,7 @@ func (s *tableStorage) addReachable(snapshot iceberg.Snapshot, reachable map[str
 		data, err := s.get(m.Path)
 		entries, cached := s.manifests[m.Path]
 		if err == nil && !cached {
-			entries, err = iceberg.ReadManifest(data, m)
+			entries, err = avromanifest.ReadManifest(data, m)
 			entries = slices.DeleteFunc(entries, func(e iceberg.ManifestEntry) bool { return e.Status == iceberg.Deleted })
 			s.manifests[m.Path] = entries
 		}

@@ -145,13 +145,13 @@ var importRules = map[string][]string{
 	"node/tablefeature": {"node/internal/tables"},
 
 	// The commit protocol of tables knows no broker.
-	"node/internal/tables/commit": {"node/internal/copyguard", "internal/table/iceberg", "internal/table/tabledata", "node/host"},
+	"node/internal/tables/commit": {"node/internal/copyguard", "internal/table/iceberg...", "internal/table/tabledata", "node/host"},
 
 	"linearizability": {},
 	// The simulated world knows nothing of what runs in it but the host interface; what drives a node through it lies below.
 	"sim":        {"node/host"},
 	"sim/client": {"node/host", "net/wire", "partition/batch"},
-	"sim/...":    {"internal/base/ordered", "internal/base/tasks", "internal/storage/bucketio", "internal/api/httpmember", "internal/api/adminapi", "internal/api/health", "internal/table/iceberg", "internal/table/iceberg/icebergtest", "internal/table/tablebackend", "internal/table/tabledata", "internal/backend/parquetfile", "node...", "net...", "partition...", "wal", "sim...", "linearizability"},
+	"sim/...":    {"internal/base/ordered", "internal/base/tasks", "internal/storage/bucketio", "internal/api/httpmember", "internal/api/adminapi", "internal/api/health", "internal/table/iceberg...", "internal/table/tablebackend", "internal/table/tabledata", "internal/backend/parquetfile", "node...", "net...", "partition...", "wal", "sim...", "linearizability"},
 	// Chaos knows brokers as processes only.
 	"chaos...": {"linearizability", "internal/system/ctxtime"},
 
@@ -249,7 +249,7 @@ var bothWorlds = []string{"cmd/millrace"}
 var modules = map[string][]string{
 	"go.etcd.io/raft/v3":                         {"node/shard", "node/store", "node/store/internal/diskhealth", "wal", "net/peer", "sim", "sim/...", "internal/testkit/testcluster"},
 	"google.golang.org/protobuf":                 {"node/shard", "wal", "net/peer", "node/internal/telemetry", "internal/format/schema/protobuf", "cmd/dev/compat"},
-	"github.com/klauspost/compress":              {"partition...", "internal/table/iceberg", "internal/backend/parquetfile"},
+	"github.com/klauspost/compress":              {"partition...", "internal/table/iceberg/avromanifest", "internal/backend/parquetfile"},
 	"github.com/pierrec/lz4/v4":                  {"partition..."},
 	"github.com/prometheus/client_golang":        {"internal/server/web", "node/host/machine"},
 	"github.com/pavlo-v-chernykh/keystore-go/v4": {"node/host/keystore"},
@@ -278,7 +278,7 @@ var modules = map[string][]string{
 
 	"golang.org/x/sync":                        {"internal/format/schema", "internal/server/web/recordapi", "cmd/dev..."},
 	"github.com/hanwen/go-fuse/v2":             {"cmd/internal/loopdisk"},
-	"github.com/twmb/avro":                     {"internal/format/schema/avro", "cmd/dev/compat", "internal/table/iceberg"},
+	"github.com/twmb/avro":                     {"internal/format/schema/avro", "cmd/dev/compat", "internal/table/iceberg/avromanifest"},
 	"github.com/bufbuild/protocompile":         {"internal/format/schema/protobuf", "cmd/dev/compat"},
 	"github.com/santhosh-tekuri/jsonschema/v6": {"internal/format/schema/jsonschema"},
 	"github.com/dlclark/regexp2/v2":            {"internal/format/schema/jsonschema"},
@@ -373,7 +373,8 @@ func TestBinary(t *testing.T) {
 // go mod tidy also downloads what the tests of its dependencies import, so those must not need a cloud's SDK either.
 func TestLightImport(t *testing.T) {
 	clouds := []string{"github.com/aws/...", "github.com/Azure/...", "cloud.google.com/..."}
-	heavy := append([]string{"github.com/parquet-go/...", "cel.dev/...", "html/template", "text/template"}, clouds...)
+	heavy := append([]string{"github.com/parquet-go/...", "github.com/twmb/avro...", "cel.dev/...", "html/template",
+		"text/template"}, clouds...)
 	own := []string{"-test"}
 	for _, p := range listModule(t, "./millracetest/...") {
 		pkg, inside := relativePath(p.ImportPath)

@@ -2,16 +2,10 @@ package iceberg
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/twmb/avro"
 )
-
-const secondsPerDay = 24 * 3600
 
 // PartitionValue is the value of a partition field: Text for a String, and otherwise Int. The zero value is null.
 type PartitionValue struct {
@@ -20,7 +14,8 @@ type PartitionValue struct {
 	Text  string `json:",omitempty"`
 }
 
-func (v PartitionValue) compare(other PartitionValue) int {
+// Compare orders values, with null first.
+func (v PartitionValue) Compare(other PartitionValue) int {
 	switch {
 	case v.Valid == other.Valid:
 		return cmp.Or(cmp.Compare(v.Int, other.Int), strings.Compare(v.Text, other.Text))
@@ -40,7 +35,7 @@ func (f DataFile) PartitionValues() []PartitionValue {
 
 // ComparePartitions orders files by their spec and partition.
 func ComparePartitions(a, b DataFile) int {
-	return cmp.Or(cmp.Compare(a.SpecID, b.SpecID), slices.CompareFunc(a.PartitionValues(), b.PartitionValues(), PartitionValue.compare))
+	return cmp.Or(cmp.Compare(a.SpecID, b.SpecID), slices.CompareFunc(a.PartitionValues(), b.PartitionValues(), PartitionValue.Compare))
 }
 
 // BoundField is a partition field whose source is the top-level column at a position of a schema.
@@ -95,119 +90,4 @@ func (m *Metadata) SpecOf(fields []PartitionField) PartitionSpec {
 // SameValues reports whether two fields have the same source and transform.
 func (f PartitionField) SameValues(other PartitionField) bool {
 	return f.SourceID == other.SourceID && f.Transform == other.Transform
-}
-
-// partitionKinds returns the type of each partition field.
-func (m Manifest) partitionKinds() (kinds []Kind, _ error) {
-	switch m.Spec.Transform() {
-	case Day:
-		return []Kind{Date}, nil
-	case Hour:
-		return []Kind{Int}, nil
-	}
-	bound, err := m.Spec.Bind(m.Schema)
-	if err != nil {
-		return nil, fmt.Errorf("partition spec %d: %w", m.Spec.ID, err)
-	}
-	for _, f := range bound {
-		kinds = append(kinds, f.Result)
-	}
-	return kinds, nil
-}
-
-func partitionSchema(spec PartitionSpec, kinds []Kind) string {
-	types := map[Kind]string{Boolean: avroBoolean, Int: avroInt, Long: avroLong, String: avroString, Date: `{"type":"int","logicalType":"date"}`}
-	var names, fields []string
-	for i, f := range spec.Fields {
-		name := avroName(f.Name)
-		if slices.Contains(names, name) {
-			name = fmt.Sprint(name, f.FieldID)
-		}
-		names, fields = append(names, name), append(fields, avroOptional(f.FieldID, name, types[kinds[i]]))
-	}
-	return avroRecord("r102", fields...)
-}
-
-func partitionRecord(f DataFile, kinds []Kind) avro.ArrayRecord {
-	record, values := make(avro.ArrayRecord, len(kinds)), f.PartitionValues()
-	for i, kind := range kinds {
-		switch v := values[i]; {
-		case !v.Valid:
-		case kind == String:
-			record[i] = v.Text
-		case kind == Boolean:
-			record[i] = v.Int != 0
-		case kind == Long:
-			record[i] = v.Int
-		default:
-			record[i] = int32(v.Int)
-		}
-	}
-	return record
-}
-
-// setPartition reports false for a value of a type that no Transform has as its result.
-func (f *DataFile) setPartition(record avro.ArrayRecord) bool {
-	tuple, narrow := make([]PartitionValue, len(record)), false
-	for i, value := range record {
-		v := &tuple[i]
-		v.Valid = value != nil
-		switch value := value.(type) {
-		case nil:
-		case string:
-			v.Text = value
-		case bool:
-			if value {
-				v.Int = 1
-			}
-		case int64:
-			v.Int = value
-		case int32:
-			v.Int, narrow = int64(value), true
-		case time.Time:
-			if value.Unix()%secondsPerDay != 0 {
-				return false
-			}
-			v.Int, narrow = value.Unix()/secondsPerDay, true
-		default:
-			return false
-		}
-	}
-	if len(tuple) == 1 && narrow {
-		f.Partition = int32(tuple[0].Int)
-	} else {
-		f.Tuple = tuple
-	}
-	return true
-}
-
-// summarize returns the range of the i-th partition field.
-func summarize(entries []ManifestEntry, i int, kind Kind) PartitionSummary {
-	summary := PartitionSummary{ContainsNaN: new(false)}
-	var values []PartitionValue
-	for _, e := range entries {
-		if v := e.File.PartitionValues()[i]; v.Valid {
-			values = append(values, v)
-		} else {
-			summary.ContainsNull = true
-		}
-	}
-	if len(values) > 0 {
-		summary.Lower = new(slices.MinFunc(values, PartitionValue.compare).bound(kind))
-		summary.Upper = new(slices.MaxFunc(values, PartitionValue.compare).bound(kind))
-	}
-	return summary
-}
-
-// bound returns Iceberg's single-value serialization.
-func (v PartitionValue) bound(kind Kind) []byte {
-	switch kind {
-	case String:
-		return []byte(v.Text)
-	case Boolean:
-		return []byte{byte(v.Int)}
-	case Long:
-		return binary.LittleEndian.AppendUint64(nil, uint64(v.Int))
-	}
-	return binary.LittleEndian.AppendUint32(nil, uint32(v.Int))
 }

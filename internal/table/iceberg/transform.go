@@ -9,6 +9,8 @@ import (
 	"time"
 )
 
+const secondsPerDay = 24 * 3600
+
 // The other partition transforms. Bucket and Truncate have a width, as in bucket[16].
 const (
 	Year     = "year"

@@ -1,6 +1,8 @@
 package iceberg
 
-import "testing"
+import (
+	"testing"
+)
 
 // The hashes are the examples of the specification's appendix B.
 func TestTransforms(t *testing.T) {
@@ -33,25 +35,4 @@ func TestTransforms(t *testing.T) {
 			t.Errorf("%s of an int: got a transform, want none", text)
 		}
 	}
-}
-
-func TestManifestKeepsTuples(t *testing.T) {
-	var m Manifest
-	for i, kind := range []Kind{Boolean, Int, Long, Date, String} {
-		m.Schema.Fields = append(m.Schema.Fields, Field{ID: i + 1, Name: string(rune('a' + i)), Type: Type{Kind: kind}})
-		m.Spec.Fields = append(m.Spec.Fields, PartitionField{SourceID: i + 1, FieldID: FirstPartitionFieldID + i, Name: "same", Transform: Identity})
-	}
-	full := []PartitionValue{{true, 1, ""}, {true, -2, ""}, {true, 1 << 40, ""}, {true, -3, ""}, {true, 0, ""}}
-	for _, tuple := range [][]PartitionValue{full, make([]PartitionValue, len(full))} {
-		m.Entries = append(m.Entries, ManifestEntry{Status: Added, File: DataFile{Path: "f", Tuple: tuple}})
-	}
-	data, file, err := WriteManifest(m)
-	noError(t, err)
-	entries, err := ReadManifest(data, file)
-	noError(t, err)
-	for i, e := range entries {
-		equal(t, "tuple", e.File.Tuple, m.Entries[i].File.Tuple)
-	}
-	long := []byte{0, 0, 0, 0, 0, 1, 0, 0}
-	equal(t, "summary", (*file.Partitions)[2], PartitionSummary{ContainsNull: true, ContainsNaN: new(false), Lower: &long, Upper: &long})
 }

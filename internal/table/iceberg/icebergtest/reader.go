@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"millrace/internal/table/iceberg"
+	"millrace/internal/table/iceberg/avromanifest"
 	"millrace/internal/table/tabledata"
 	"millrace/node/host"
 )
@@ -43,14 +44,14 @@ func (r Reader) Scan(s iceberg.Snapshot) (manifests []iceberg.ManifestFile, file
 	if err != nil {
 		return nil, nil, err
 	}
-	if manifests, err = iceberg.ReadManifestList(data); err != nil {
+	if manifests, err = avromanifest.ReadManifestList(data); err != nil {
 		return nil, nil, err
 	}
 	for _, m := range manifests {
 		if data, err = r.Get(m.Path); err != nil {
 			return nil, nil, err
 		}
-		entries, err := iceberg.ReadManifest(data, m)
+		entries, err := avromanifest.ReadManifest(data, m)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"millrace/internal/table/iceberg"
+	"millrace/internal/table/iceberg/avromanifest"
 	"millrace/node/host"
 )
 
@@ -89,7 +90,7 @@ func (u User) Rewrite(n int) error {
 	}
 	for _, id := range slices.Sorted(maps.Keys(bySpec)) {
 		spec, _ := m.Spec(id)
-		data, file, err := iceberg.WriteManifest(iceberg.Manifest{
+		data, file, err := avromanifest.WriteManifest(avromanifest.Manifest{
 			Path:   fmt.Sprintf("%s/metadata/user-%d-%d.avro", m.Location, next, id),
 			Schema: m.CurrentSchema(), Spec: spec, SnapshotID: next, SequenceNumber: next, Entries: bySpec[id],
 		})
@@ -115,7 +116,7 @@ func (u User) AddSnapshot(operation string, manifests []iceberg.ManifestFile) er
 		ID: next, ParentID: m.CurrentSnapshotID, SequenceNumber: next, SchemaID: m.CurrentSchemaID, TimestampMs: u.Catalog.Wall().UnixMilli(),
 		ManifestList: fmt.Sprintf("%s/metadata/user-%d.avro", m.Location, next), Summary: map[string]string{"operation": operation},
 	}
-	data, err := iceberg.WriteManifestList(s, manifests)
+	data, err := avromanifest.WriteManifestList(s, manifests)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"millrace/internal/table/iceberg"
+	"millrace/internal/table/iceberg/avromanifest"
 )
 
 var errUsed = errors.New("this version of the table has been used for a commit: load it again")
@@ -149,7 +150,7 @@ func (d *draft) setDefaultSpec(spec iceberg.PartitionSpec) {
 
 // finish uploads the manifest list and completes the request.
 func (d *draft) finish(operation string) error {
-	list, err := iceberg.WriteManifestList(d.snapshot, d.manifests)
+	list, err := avromanifest.WriteManifestList(d.snapshot, d.manifests)
 	if err != nil {
 		return err
 	}

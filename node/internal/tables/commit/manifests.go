@@ -8,6 +8,7 @@ import (
 
 	"millrace/internal/base/crc"
 	"millrace/internal/table/iceberg"
+	"millrace/internal/table/iceberg/avromanifest"
 )
 
 // fanIn is how many manifests or data files of similar size start a merge.
@@ -33,7 +34,7 @@ func (t *Table) readList(s *State, url string) ([]iceberg.ManifestFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return iceberg.ReadManifestList(data)
+	return avromanifest.ReadManifestList(data)
 }
 
 func (t *Table) headManifests(s *State) ([]iceberg.ManifestFile, error) {
@@ -49,7 +50,7 @@ func (t *Table) readEntries(s *State, m iceberg.ManifestFile) ([]iceberg.Manifes
 	if err != nil {
 		return nil, err
 	}
-	return iceberg.ReadManifest(data, m)
+	return avromanifest.ReadManifest(data, m)
 }
 
 func (t *Table) liveEntries(s *State, m iceberg.ManifestFile) ([]iceberg.ManifestEntry, error) {
@@ -85,7 +86,7 @@ func (d *draft) maxEntries() int { return min(max(65536/(d.schema.MaxFieldID()+1
 // addManifests writes entries of one spec. The manifest list has the newest first.
 func (d *draft) addManifests(spec iceberg.PartitionSpec, entries []iceberg.ManifestEntry) error {
 	for chunk := range slices.Chunk(entries, d.maxEntries()) {
-		data, file, err := iceberg.WriteManifest(iceberg.Manifest{
+		data, file, err := avromanifest.WriteManifest(avromanifest.Manifest{
 			Schema: d.schema, Spec: spec, SnapshotID: d.snapshot.ID, SequenceNumber: d.snapshot.SequenceNumber, Entries: chunk,
 		})
 		if err != nil {

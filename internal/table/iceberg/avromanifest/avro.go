@@ -1,4 +1,4 @@
-package iceberg
+package avromanifest
 
 import (
 	"bytes"
@@ -89,4 +89,11 @@ func valueOr[T any](p *T, fallback T) T {
 		return fallback
 	}
 	return *p
+}
+
+func nullIfZero(n int64) *int64 {
+	if n == 0 {
+		return nil
+	}
+	return &n
 }

@@ -1,4 +1,4 @@
-package iceberg
+package avromanifest
 
 import (
 	"maps"
@@ -6,19 +6,21 @@ import (
 	"strings"
 
 	"github.com/twmb/avro"
+
+	"millrace/internal/table/iceberg"
 )
 
 // entryRecord is the Avro form of a ManifestEntry.
 type entryRecord struct {
-	Status             Status     `avro:"status"`
-	SnapshotID         *int64     `avro:"snapshot_id"`
-	SequenceNumber     *int64     `avro:"sequence_number"`
-	FileSequenceNumber *int64     `avro:"file_sequence_number"`
-	File               fileRecord `avro:"data_file"`
+	Status             iceberg.Status `avro:"status"`
+	SnapshotID         *int64         `avro:"snapshot_id"`
+	SequenceNumber     *int64         `avro:"sequence_number"`
+	FileSequenceNumber *int64         `avro:"file_sequence_number"`
+	File               fileRecord     `avro:"data_file"`
 }
 
 type fileRecord struct {
-	Content     Content          `avro:"content"`
+	Content     iceberg.Content  `avro:"content"`
 	Path        string           `avro:"file_path"`
 	Format      string           `avro:"file_format"`
 	Partition   avro.ArrayRecord `avro:"partition"`
@@ -45,7 +47,7 @@ func appendMetric[T any](list []metric[T], known bool, fieldID int, value T) []m
 	return append(list, metric[T]{fieldID, value})
 }
 
-func newEntryRecord(e ManifestEntry, snapshotID int64, kinds []Kind) *entryRecord {
+func newEntryRecord(e iceberg.ManifestEntry, snapshotID int64, kinds []iceberg.Kind) *entryRecord {
 	f := fileRecord{Content: e.Content, Path: e.File.Path, Format: "PARQUET", Partition: partitionRecord(e.File, kinds), Rows: e.File.Rows, Bytes: e.File.Bytes}
 	// The sizes are unknown, but pyiceberg cannot list the entries of a table in which they are null.
 	f.Sizes = []metric[int64]{}
@@ -58,30 +60,31 @@ func newEntryRecord(e ManifestEntry, snapshotID int64, kinds []Kind) *entryRecor
 	}
 	r := &entryRecord{e.Status, &snapshotID, &e.SequenceNumber, &e.FileSequenceNumber, f}
 	switch e.Status {
-	case Existing:
+	case iceberg.Existing:
 		r.SnapshotID = &e.SnapshotID
-	case Added:
+	case iceberg.Added:
 		r.SequenceNumber, r.FileSequenceNumber = nullIfZero(e.SequenceNumber), nil
 	}
 	return r
 }
 
-func (r entryRecord) entry(manifest ManifestFile) ManifestEntry {
+func (r entryRecord) entry(manifest iceberg.ManifestFile) iceberg.ManifestEntry {
 	f := r.File
-	e := ManifestEntry{
+	e := iceberg.ManifestEntry{
 		Status:             r.Status,
 		SnapshotID:         valueOr(r.SnapshotID, manifest.AddedSnapshotID),
 		SequenceNumber:     valueOr(r.SequenceNumber, manifest.SequenceNumber),
 		FileSequenceNumber: valueOr(r.FileSequenceNumber, manifest.SequenceNumber),
-		File:               DataFile{Path: f.Path, SpecID: manifest.SpecID, Rows: f.Rows, Bytes: f.Bytes, Columns: f.columns()},
-		Opaque:             !strings.EqualFold(f.Format, "PARQUET") || len(f.KeyMetadata) > 0,
+		File: iceberg.DataFile{Path: f.Path, SpecID: manifest.SpecID,
+			Rows: f.Rows, Bytes: f.Bytes, Columns: f.columns()},
+		Opaque: !strings.EqualFold(f.Format, "PARQUET") || len(f.KeyMetadata) > 0,
 	}
-	if !e.File.setPartition(f.Partition) {
+	if !setPartition(&e.File, f.Partition) {
 		e.Opaque = true
 	}
-	if f.Content != Data {
-		e.Content = Deletes
-		e.Opaque = e.Opaque || f.Content != Deletes // 2 stands for equality deletes
+	if f.Content != iceberg.Data {
+		e.Content = iceberg.Deletes
+		e.Opaque = e.Opaque || f.Content != iceberg.Deletes // 2 stands for equality deletes
 	}
 	return e
 }
@@ -102,11 +105,11 @@ func (r entryRecord) memory() int {
 	return n
 }
 
-func (f fileRecord) columns() []ColumnStats {
-	byID := map[int]*ColumnStats{}
-	column := func(id int) *ColumnStats {
+func (f fileRecord) columns() []iceberg.ColumnStats {
+	byID := map[int]*iceberg.ColumnStats{}
+	column := func(id int) *iceberg.ColumnStats {
 		if byID[id] == nil {
-			byID[id] = &ColumnStats{FieldID: id, Values: -1, Nulls: -1, NaNs: -1}
+			byID[id] = &iceberg.ColumnStats{FieldID: id, Values: -1, Nulls: -1, NaNs: -1}
 		}
 		return byID[id]
 	}
@@ -125,7 +128,7 @@ func (f fileRecord) columns() []ColumnStats {
 	for _, m := range f.Upper {
 		column(m.FieldID).Upper = m.Value
 	}
-	columns := slices.Grow([]ColumnStats(nil), len(byID))
+	columns := slices.Grow([]iceberg.ColumnStats(nil), len(byID))
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		columns = append(columns, *byID[id])
 	}
