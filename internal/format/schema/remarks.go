@@ -5,8 +5,8 @@ package schema
 // With Options.AvroJSON, a decimal such as "12" may be bytes or digits. Only the other values of its request or file
 // can tell, so the encoder leaves the verdict to its caller.
 type Remarks struct {
-	// ShowsAvro means that a value is in Avro's JSON encoding, and has a tagged union or a decimal with a control
-	// character. ShowsPlain means that a value is valid only as plain JSON.
+	// ShowsAvro means that a value is in Avro's JSON encoding, and has a branch name that plain JSON would omit, or a
+	// decimal with a control character. ShowsPlain means that a value is valid only as plain JSON.
 	ShowsAvro, ShowsPlain bool
 	// UnlessAvro refuses the value unless its input shows Avro's encoding, and IfAvro if it does.
 	UnlessAvro, IfAvro error

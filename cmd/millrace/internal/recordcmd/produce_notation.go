@@ -2,11 +2,15 @@ package recordcmd
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"millrace/cmd/millrace/internal/cli"
 	"millrace/internal/format/schema"
 )
+
+var errMixedNotations = errors.New("the line is plain JSON, but an earlier decimal that looks like a number was " +
+	"written as bytes, since its input showed Avro's JSON encoding; check it, and use one notation")
 
 // notationGuard judges the decimals of an input that cannot be read twice. From one that may be bytes or digits, it
 // holds the lines back until another shows the input's notation.
@@ -16,8 +20,10 @@ type notationGuard struct {
 	// mayHold is false for a terminal, whose user waits for the outcome of each line.
 	mayHold bool
 	shown   schema.Remarks
-	held    []inputLine
-	bytes   int
+	// tookBytes is set once a decimal that may be digits has been passed on as bytes.
+	tookBytes bool
+	held      []inputLine
+	bytes     int
 	// stopNote cancels the note that lines are held.
 	stopNote func() bool
 }
@@ -84,9 +90,14 @@ func (g *notationGuard) release() error {
 
 func (g *notationGuard) pass(l *inputLine) error {
 	if l.remarks != nil {
-		if l.err = g.shown.Judge(l.remarks); l.err != nil {
+		l.err = g.shown.Judge(l.remarks)
+		if l.err == nil && l.remarks.ShowsPlain && g.tookBytes {
+			l.err = errMixedNotations
+		}
+		if l.err != nil {
 			l.record = nil
 		}
+		g.tookBytes = g.tookBytes || (l.err == nil && l.remarks.UnlessAvro != nil)
 	}
 	return g.use(l)
 }

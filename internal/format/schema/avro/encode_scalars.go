@@ -132,7 +132,9 @@ func (e *encoder) binary(n *node, v document.Value, text []byte) error {
 		return e.numberLike(n, v, text)
 	}
 	if e.notation == avroNotation && bytes.ContainsFunc(text, unicode.IsControl) {
-		e.noted.showsAvro = true
+		// A number with a line break or a tab around it may be an unstripped column, which says nothing about the
+		// others.
+		e.noted.showsAvro = e.noted.showsAvro || !looksLikeNumber(bytes.Trim(text, "\t\n\r"))
 	}
 	return e.characters(n, text)
 }

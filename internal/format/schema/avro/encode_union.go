@@ -23,8 +23,11 @@ func isFinal(err error) bool {
 func (e *encoder) union(n *node, v document.Value) (int, error) {
 	e.budget -= len(n.branches)
 	if e.notation == avroNotation && v.Kind() != document.Null {
-		e.noted.showsAvro = true // it counts only if the whole value is valid
-		return e.tagged(n, v, errPlain)
+		at, err := e.tagged(n, v, errPlain)
+		if err == nil && !e.noted.showsAvro { // it counts only if the whole value is valid
+			e.noted.showsAvro = e.needsNoName(n, at, v.First().Next())
+		}
+		return at, err
 	}
 	takesFirst := e.firstBranch || e.notation == defaultNotation
 	var failure error
@@ -51,6 +54,17 @@ func (e *encoder) union(n *node, v document.Value) (int, error) {
 	return -1, err
 }
 
+// needsNoName reports whether a value would certainly reach its branch without that branch's name. Only such a name
+// shows Avro's notation, because plain JSON has the others too.
+func (e *encoder) needsNoName(union *node, branch int, v document.Value) bool {
+	var buffer [8]int
+	candidates := e.candidates(buffer[:0], union, v, false)
+	if len(candidates) == 0 || candidates[0] != branch {
+		return false
+	}
+	return v.Kind() != document.Object || (len(candidates) == 1 && len(union.appendTagged(buffer[:0], v)) == 0)
+}
+
 // furthest returns the error of the branch that has accepted more of the value, or else the first that is not nil.
 func furthest(first, second error) error {
 	if first == nil || progress(second) > progress(first) {
@@ -61,15 +75,20 @@ func furthest(first, second error) error {
 
 // tagged writes an object's only member as the branch that it names. It returns untagged if there is no such branch.
 func (e *encoder) tagged(union *node, v document.Value, untagged error) (int, error) {
-	if v.Kind() != document.Object || v.First() == v.Next() || v.First().Next().Next() != v.Next() {
-		return -1, untagged
-	}
 	var buffer [2]int
-	named := union.appendNamed(buffer[:0], v.First().Unquoted())
+	named := union.appendTagged(buffer[:0], v)
 	if len(named) == 0 {
 		return -1, untagged
 	}
 	return e.choose(union, named, v.First().Next(), true)
+}
+
+// appendTagged lists the branches of a union that a value names, which must be an object with one member.
+func (n *node) appendTagged(named []int, v document.Value) []int {
+	if v.Kind() != document.Object || v.First() == v.Next() || v.First().Next().Next() != v.Next() {
+		return named
+	}
+	return n.appendNamed(named, v.First().Unquoted())
 }
 
 // appendNamed lists the branch of a union with a full name, or else those with such a simple name.

@@ -270,6 +270,7 @@ func TestInputShowsItsNotation(t *testing.T) {
 		{[]string{control, `{"p":"12"}`, plain}, `"12" can mean a number`},
 		{[]string{control, `{"p":"1.5"}`}, `"1.5" can mean a number`},
 		{[]string{control, `{"p":"1.5\r"}`}, `can mean a number`},
+		{[]string{`{"p":"25\r"}`, `{"p":"30"}`}, `"30" can mean a number`},
 		{[]string{`{"p":"19.99"}`, control}, `"19.99" is a number in quotes`},
 		{[]string{`{"p":"19.99"}`, plain}, "0407cf00 026400"},
 	} {
@@ -289,6 +290,30 @@ func TestInputShowsItsNotation(t *testing.T) {
 		want := fmt.Sprintf("%x00 0407cf00", appendSized(nil, string(data)))
 		if got, err := judged(s, text, control); err != nil || got != want {
 			t.Fatalf("%s: got %s, %v; want %s", text, got, err, want)
+		}
+	}
+}
+
+// Plain JSON names a branch where it must, so such a name must not turn the digits beside it into bytes.
+func TestNeededBranchNameShowsNoNotation(t *testing.T) {
+	const id, other = `{"name":"id","type":"int"}`, `{"name":"other","type":"int"}`
+	for _, c := range []struct {
+		union, value string
+		shows        bool
+	}{
+		{`[` + named("A", id) + `,` + named("B", id) + `]`, `{"B":{"id":1}}`, false},
+		{`[` + named("A", id) + `,` + named("B", id) + `]`, `{"A":{"id":1}}`, false},
+		{`["int","long"]`, `{"long":5}`, false},
+		{`["bytes","string"]`, `{"bytes":"a"}`, false},
+		{`["string",{"type":"map","values":"string"}]`, `{"map":{"string":"a"}}`, false},
+		{`[` + named("A", id) + `,` + named("B", other) + `]`, `{"B":{"other":1}}`, true},
+		{`["int","long"]`, `{"int":5}`, true},
+		{`["null","string"]`, `{"string":"a"}`, true},
+	} {
+		s := mustParse(t, record(`{"name":"p","type":`+price+`}`, `{"name":"u","type":`+c.union+`}`))
+		got, err := judged(s, `{"p":"25","u":`+c.value+`}`)
+		if asBytes := err == nil && strings.HasPrefix(got, "043235"); asBytes != c.shows || (err == nil) != c.shows {
+			t.Errorf(`"25" beside %s: got %s, %v; want bytes: %t, or else a refusal`, c.value, got, err, c.shows)
 		}
 	}
 }
