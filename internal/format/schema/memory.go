@@ -71,7 +71,8 @@ func CountValues(text []byte) (n int) {
 
 // Lease is the memory that one request keeps. The zero value has none. It is not safe for concurrent use.
 type Lease struct {
-	// OfBatches selects the budget for decompressed batches. A request that has those still needs to lease its l.budget().
+	// OfBatches selects the budget for decompressed batches. A request that has those still needs to lease its
+	// l.budget().
 	OfBatches bool
 
 	held int64

@@ -6,7 +6,7 @@ const (
 	// requestSteps suffice for any one record, with the search for its reasons.
 	requestSteps = 5_000_000
 	// requestStepsPerByte is what a batch has on produce.
-	requestStepsPerByte = 64
+	requestStepsPerByte = 512
 )
 
 // RequestBudget limits the steps of all validations of one HTTP request or stream, as a batch's budget does on

@@ -94,8 +94,8 @@ type Options struct {
 	Message string
 	// JSONNames decodes Protobuf fields under their JSON names, such as orderId for order_id.
 	JSONNames bool
-	// FirstBranch encodes plain JSON as the first branch of an Avro union that accepts it. That is the meaning of a page
-	// of /t that a release before 0.9.0 has written.
+	// FirstBranch encodes plain JSON as the first branch of an Avro union that accepts it. That is the meaning of a
+	// page of /t that a release before 0.9.0 has written.
 	FirstBranch bool
 	// NotesMaps lets a filter select the branch "map" of an Avro union even where the plain JSON does not name it.
 	NotesMaps bool

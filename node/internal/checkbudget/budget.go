@@ -9,16 +9,17 @@ import (
 
 const (
 	// A batch may take baseSteps, which suffice for any one record, and stepsPerByte for each byte of its records. The
-	// costliest example of SchemaStore takes 9.
+	// costliest example of SchemaStore takes 9, and an array of codes from a oneOf of 500 takes over 100.
 	baseSteps    = 2_000_000
-	stepsPerByte = 64
-	// stepTime estimates a step.
-	stepTime = 32 * time.Nanosecond
+	stepsPerByte = 512
+	// stepTime estimates a step. One may take maxStepTime before the rest counts against timeLimit.
+	stepTime    = 32 * time.Nanosecond
+	maxStepTime = 8 * stepTime
 	// A batch is ordinary up to ordinaryTime, and timePerByte for each byte.
 	ordinaryTime = 5 * time.Millisecond
 	timePerByte  = 128 * time.Nanosecond
-	// timeLimit takes the place of ordinaryTime in the limit on what steps do not measure, such as patterns. It is long,
-	// so that load does not decide a result.
+	// timeLimit takes the place of ordinaryTime in the limit on what steps do not measure, such as patterns. It is
+	// long, so that load does not decide a result.
 	timeLimit = 5 * time.Second
 
 	// clockInterval is the estimated time between two looks at the clock, and pauseInterval the real time after which
@@ -116,8 +117,9 @@ func (b *Budget) look() error {
 	now := b.scheduler.host.Clock.Now()
 	allowed, used := time.Duration(b.bytes)*timePerByte, now.Sub(b.began)
 	b.costly = min(b.estimate, used) > allowed+ordinaryTime
+	overdue := used > allowed+time.Duration(b.steps)*maxStepTime+timeLimit
 	switch {
-	case b.steps > baseSteps+stepsPerByte*b.bytes, b.costly && used > allowed+timeLimit:
+	case b.steps > baseSteps+stepsPerByte*b.bytes, b.costly && overdue:
 		b.costly = true
 		return ErrExhausted
 	case b.costly && !b.inCostlySlot:

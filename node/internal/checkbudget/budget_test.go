@@ -78,6 +78,7 @@ func TestOneBudgetForABatch(t *testing.T) {
 		"overestimated patterns":  {workload{100, 1000, 1, 1e6, 10 * time.Microsecond}, 1, nil, time.Second},
 		"a stalled machine":       {workload{100, 1000, 500, 0, time.Second}, 1, nil, time.Hour},
 		"SchemaStore's costliest": {workload{1200, 836, 7098, 0, 400 * time.Microsecond}, 2, nil, 2 * time.Second},
+		"a full batch of codes":   {workload{4500, 220, 25_000, 0, 2 * time.Millisecond}, 2, nil, 10 * time.Second},
 		"one record at its limit": {workload{1, 6, 500_000, 0, 16 * time.Millisecond}, 2, nil, time.Second},
 		"doubling subschemas":     {doubling, 2, checkbudget.ErrExhausted, time.Second},
 		"slow patterns":           {patterns, 2, checkbudget.ErrExhausted, 6 * time.Second},

@@ -23,7 +23,7 @@ const (
 
 // The patterns of a new schema may take so many steps of package regexpcost.
 const (
-	basePatternSteps    = 2_000_000
+	basePatternSteps    = 4_000_000
 	patternStepsPerByte = 40
 	maxPatternSteps     = 8_000_000
 )

@@ -46,6 +46,8 @@ func TestOrdinarySchemasCompile(t *testing.T) {
 		// The largest schema of SchemaStore has fewer subschemas with its references, and as many bytes for each.
 		"SchemaStore's largest": withMembers("definitions", 5500,
 			`{"not":{"type":"null"},"description":"`+strings.Repeat("x", 120)+`"}`),
+		"international names": withMembers("properties", 12,
+			`{"pattern":"(?i)^[a-z0-9\u00a0-\ud7ff\uf900-\ufdcf]{1,1#}$"}`),
 		"Unicode classes": withMembers("properties", 150, `{"pattern":"(?i)^#[\\p{L}\\p{N}à-ÿ]+$"}`),
 	} {
 		if _, err := Parse(schema.Source{Text: text}); err != nil {
@@ -78,5 +80,21 @@ func TestRecordsOfARequestShareABudget(t *testing.T) {
 	}
 	if err := ordinary.Validate([]byte(order)); err != nil {
 		t.Errorf("an ordinary record after them: got %v, want it valid", err)
+	}
+}
+
+func TestCodeListsPassInAnyNumber(t *testing.T) {
+	var branches, codes []string
+	for i := range 500 {
+		branches = append(branches, fmt.Sprintf(`{"const":%d,"title":"Code %d"}`, i, i))
+	}
+	for i := range 50 {
+		codes = append(codes, fmt.Sprint(100+i))
+	}
+	s := new(schema.RequestBudget).Limit(mustParse(t, `{"items":{"oneOf":[`+strings.Join(branches, ",")+`]}}`))
+	for i := range 700 {
+		if err := s.Validate([]byte("[" + strings.Join(codes, ",") + "]")); err != nil {
+			t.Fatalf("record %d: got %v, want it valid", i, err)
+		}
 	}
 }

@@ -28,6 +28,9 @@ const (
 
 var errNoCause = errors.New("$: the record does not match the schema, and is too complex to locate the cause")
 
+var errCostlyRequest = errors.New("the request is too expensive to validate: the schema applies too many subschemas " +
+	"to its records; simplify the schema, or use smaller requests")
+
 func (s *parsed) Validate(payload []byte) error { return s.ValidateWithin(payload, nil) }
 
 func (s *parsed) ValidateWithin(payload []byte, spend schema.Spend) error {
@@ -95,13 +98,17 @@ func (s *parsed) validateWithin(record document.Value, spend schema.Spend) error
 // apply runs the validator once, within the steps of the record and of the request.
 func (s *parsed) apply(v *validator, record document.Value) (valid bool, _ error) {
 	bytes := len(record.Raw())
-	steps := min(baseSteps+stepsPerByte*bytes, maxSteps)
+	own := min(baseSteps+stepsPerByte*bytes, maxSteps)
+	steps := own
 	if s.budget != nil {
-		steps = min(steps, s.budget.Available(bytes))
+		steps = min(own, s.budget.Available(bytes))
 	}
 	err := v.run(steps, timeLimit, func() { valid = v.check(s.rule, record, nil) })
 	if s.budget != nil {
 		s.budget.Settle(bytes, steps-v.steps)
+	}
+	if errors.Is(err, errTooComplex) && steps < own {
+		return false, errCostlyRequest
 	}
 	return valid, err
 }
