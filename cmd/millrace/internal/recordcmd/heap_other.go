@@ -1,5 +1,0 @@
-//go:build !linux
-
-package recordcmd
-
-func preferHugePages([]byte) {}
