@@ -167,7 +167,8 @@ func rejectOthersJobs(x *neighbours) {
 	})
 	x.pressDisks(func() bool {
 		x.serveQuiet("a job", func() error { return x.quiet.send(jobs, 0, x.recordNow(pressBytes)) })
-		if acks = nil; worker.Heartbeat() == nil {
+		acks = nil
+		if worker.Heartbeat() == nil {
 			worker.Fetch(nil)
 			worker.Acknowledge(acks)
 			rejected += len(acks)

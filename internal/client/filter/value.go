@@ -225,8 +225,8 @@ func (e *Evaluator) align(a, b value) (value, value) {
 	return e.beside(a, b), e.beside(b, a)
 }
 
-// beside returns a value in the type that it has beside another. Text beside bytes is its bytes, since a key is a string
-// or bytes only by whether it happens to be UTF-8.
+// beside returns a value in the type that it has beside another. Text beside bytes is its bytes, since a key is a
+// string or bytes only by whether it happens to be UTF-8.
 func (e *Evaluator) beside(v, other value) value {
 	_, besideBytes := other.(types.Bytes)
 	switch v := v.(type) {

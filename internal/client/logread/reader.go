@@ -40,8 +40,8 @@ type Reader struct {
 	// Committed selects the isolation level read_committed.
 	Committed bool
 
-	// ID and Leaders are set by Locate, or by a caller that has the metadata. Leaders has every partition, with -1 if it
-	// has no leader.
+	// ID and Leaders are set by Locate, or by a caller that has the metadata. Leaders has every partition, with -1 if
+	// it has no leader.
 	ID      [16]byte
 	Leaders map[int32]int32
 }

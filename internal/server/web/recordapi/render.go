@@ -158,7 +158,8 @@ func (r *renderer) unverifiedID(record *kgo.Record, p serde.Part) (id int32, ok 
 	return read.Frame.Ref.ID, !answered && !read.Frame.Ref.ByGUID
 }
 
-// appendValue shows JSON as JSON, unless serde.ParseData would take it for something else: a string, null, or the form for binary data.
+// appendValue shows JSON as JSON, unless serde.ParseData would take it for something else: a string, null, or the form
+// for binary data.
 func appendValue(b, data []byte) []byte {
 	valid, compact := document.Check(data)
 	if !valid || !utf8.Valid(data) {
