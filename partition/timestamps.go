@@ -2,6 +2,7 @@ package partition
 
 import (
 	"fmt"
+	"math"
 
 	"millrace/node/host"
 	"millrace/partition/batch"
@@ -99,6 +100,30 @@ func (x *segmentReader) search(ts, start int64) (Position, bool, error) {
 		pos += int64(h.Size())
 	}
 	return Position{}, false, nil
+}
+
+// TimestampAt returns the timestamp of the first record at or after a local offset, within the batch that has the
+// offset. It returns false if that batch has no such record, or if the log has changed meanwhile. It may decompress.
+func (l *Log) TimestampAt(offset int64) (timestamp int64, found bool, _ error) {
+	v := l.view.Load()
+	if v.Dropped || offset < v.LocalStart || offset >= v.End {
+		return 0, false, nil
+	}
+	i := v.segmentAt(offset)
+	if i >= v.Segments() || v.segment(i).info.Base > offset {
+		return 0, false, ErrMissing
+	}
+	x := l.shared.pin(v, i)
+	if x == nil {
+		return 0, false, nil
+	}
+	defer x.close()
+	pos, h, err := x.locate(offset)
+	if err != nil || pos == x.size {
+		return 0, false, err
+	}
+	p, found, err := x.searchBatch(pos, &h, math.MinInt64, offset)
+	return p.Timestamp, found, err
 }
 
 // searchBatch reads the batch at pos, verifies its CRC, and calls searchRecords on it.

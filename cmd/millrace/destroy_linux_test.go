@@ -234,8 +234,8 @@ func TestConfigAlterAsksIfItCanRemoveRecords(t *testing.T) {
 		"topic create short -c retention.ms=1d")
 	for change, want := range map[string]string{
 		"topic clicks --set table.enable=false":                "table.enable from true to false",
-		"topic t --set retention.ms=1s":                        "retention.ms from 1000000 to 1000 for topic t",
-		"topic t --set retention.bytes=1KB":                    "retention.bytes from -1 to 1000",
+		"topic long --set retention.ms=1s":                     "retention.ms from 2592000000 to 1000 for topic long",
+		"topic long --set retention.bytes=1KB":                 "retention.bytes from -1 to 1000",
 		"topic long --delete retention.ms":                     "retention.ms from 2592000000 to 604800000",
 		"topic t --append cleanup.policy=delete":               "cleanup.policy from compact to compact,delete",
 		"topic t --set table.snapshot.retention.ms=0":          "table.snapshot.retention.ms from 86400000 to 0",
@@ -243,7 +243,8 @@ func TestConfigAlterAsksIfItCanRemoveRecords(t *testing.T) {
 		"brokers --set log.retention.ms=1h":                    "log.retention.ms from 604800000 to 3600000",
 		"broker 1 --set log.retention.ms=1h":                   "to 3600000 for broker 1",
 
-		"topic t --set retention.ms=1s --dry-run":      "",
+		"topic long --set retention.ms=1s --dry-run":   "",
+		"topic t --set retention.ms=1s":                "",
 		"topic short --delete retention.ms":            "",
 		"topic t --set table.enable=false":             "",
 		"topic t --set max.message.bytes=1000":         "",

@@ -20,6 +20,7 @@ var actionCases = map[*health.Kind]func(*operator){
 	health.SingleReplica:       addReplicas,
 	health.Majority:            awaitThirdReplica,
 	health.ReassignmentStalled: cancelStalledReassignment,
+	health.RecordLimit:         raiseRecordLimit,
 	health.MinISR:              lowerMinISR,
 	health.UpgradeUnfinished:   finishUpgrade,
 	health.CertificateExpiring: renewCertificate,

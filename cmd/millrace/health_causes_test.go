@@ -100,6 +100,13 @@ func lowerMinISR(o *operator) {
 	o.run("config alter", "TOPIC", "orders")
 }
 
+func raiseRecordLimit(o *operator) {
+	_, b := o.startCluster(testcluster.Options{Nodes: 1})
+	b.must(o.t, "config alter brokers --set message.max.bytes=10")
+	o.await(b)
+	o.run("config alter")
+}
+
 func finishUpgrade(o *operator) {
 	supported := level.Oldest
 	c, b := o.startCluster(testcluster.Options{Nodes: 1, Configure: func(_ int32, options *embedded.Options) {

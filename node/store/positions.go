@@ -26,7 +26,7 @@ type PositionQuery struct {
 type Position struct {
 	Known      bool
 	Start, End int64
-	// Timestamp is the first timestamp of the batch that holds the record, in milliseconds since 1970: -1 when it was
+	// Timestamp is that of the record, to within maxBatchSpanMs, in milliseconds since 1970: -1 when it was
 	// not asked for, the offset is not below End, or it cannot be read now. It is NoRecord if no record follows the offset.
 	Timestamp int64
 }
@@ -85,8 +85,12 @@ const horizonBit = 1 << 6
 // maxSkippedBatches limits the reads of timeOf. The batch after them counts as a record.
 const maxSkippedBatches = 32
 
-// timeOf returns the first timestamp of the first batch with records at or after offset, NoRecord if there is none, or -1 if it
-// cannot be read. The record's own timestamp may differ, but reading that would require decompression.
+// maxBatchSpanMs is how far a batch's timestamps may be apart for its header to stand for all of its records. Few
+// batches exceed it, so measuring the lag of many groups rarely decompresses one.
+const maxBatchSpanMs = 1000
+
+// timeOf returns the timestamp of the first record at or after offset, NoRecord if there is none, or -1 if it cannot
+// be read.
 func timeOf(log *partition.Log, v *partition.View, offset int64) int64 {
 	for skipped := 0; offset < v.End; skipped++ {
 		h, err := headerAt(log, offset)
@@ -97,13 +101,27 @@ func timeOf(log *partition.Log, v *partition.View, offset int64) int64 {
 			return -1
 		case skipped < maxSkippedBatches && !hasRecords(v, &h):
 			offset = h.LastOffset() + 1
-		case h.LogAppendTime(), h.Attributes&horizonBit != 0:
+		case h.LogAppendTime(), h.Attributes&horizonBit != 0 && h.Count == 1:
 			return max(h.MaxTimestamp, -1)
-		default:
+		case beginsNear(&h, offset):
 			return max(h.BaseTimestamp, -1)
+		default:
+			if timestamp, found, err := log.TimestampAt(max(offset, h.BaseOffset)); err != nil {
+				return -1
+			} else if found {
+				return max(timestamp, -1)
+			}
+			offset = h.LastOffset() + 1 // compaction has removed the rest of the batch
 		}
 	}
 	return NoRecord
+}
+
+// beginsNear reports whether a batch's base timestamp can stand for that of its record at an offset.
+func beginsNear(h *batch.Header, offset int64) bool {
+	short := h.MaxTimestamp-h.BaseTimestamp <= maxBatchSpanMs
+	first := offset <= h.BaseOffset && h.Count == h.LastOffsetDelta+1
+	return h.Attributes&horizonBit == 0 && (short || first)
 }
 
 // hasRecords reports whether a read_committed consumer gets records from a batch, now or after its transaction commits.

@@ -127,4 +127,11 @@ func (u tour) lostMajority() {
 	u.open("")
 	u.reloadUntil("Not healthy", reason)
 	u.audit("overview-no-majority")
+
+	u.open("groups/billing")
+	u.see("Not available right now")
+	u.click("Paused")
+	u.audit("unavailable")
+	u.start(u.t, 1)
+	u.see("Lag in records", "!Not available right now")
 }

@@ -39,10 +39,11 @@ func tasks(secured bool) []task {
 		{"large file", tour.largeFile}, {"undelete", tour.undelete}, {"broker configs", tour.brokerConfigs},
 		{"shorter retention", tour.shorterRetention}, {"replaced topic", tour.replacedTopic},
 		{"missed records", tour.missedRecords}, {"namespaces", tour.namespaces},
+		{"uncommitted", tour.uncommitted},
 	}
 	if secured {
 		all = append(all, task{"few ACLs", tour.fewACLs}, task{"every page", tour.everyPage},
-			task{"own password", tour.ownPassword},
+			task{"own password", tour.ownPassword}, task{"full namespace", tour.fullNamespace},
 			task{"other broker", tour.otherBroker}, task{"live after logout", tour.liveAfterLogout})
 	}
 	return append(all, task{"failure", tour.failure}) // it leaves the cluster degraded

@@ -63,6 +63,20 @@ func (u tour) groups() {
 	})
 }
 
+// uncommitted resets a group that has committed in one of three partitions.
+func (u tour) uncommitted() {
+	u.commit(u.t, "newcomer", "orders", 50)
+	u.open("groups/newcomer")
+	u.reloadUntil("The lag omits orders:1,2", "No committed offset, so the lag is unknown")
+	u.audit("group-uncommitted")
+	u.follow("Reset offsets", "Preview")
+	u.see("3 of 3 partitions", "No committed offset")
+	u.audit("group-reset-uncommitted")
+	u.fill("Type newcomer to confirm", "newcomer")
+	u.follow("Reset offsets")
+	u.wantOffsets("newcomer", 0, 0, 0)
+}
+
 func (u tour) hostileGroup() {
 	u.commit(u.t, hostile, "orders", 1)
 	u.follow("Consumer groups")

@@ -30,3 +30,32 @@ func (u tour) namespaces() {
 	u.reloadUntil("millrace namespace usage ads.", "See Namespaces")
 	u.audit("overview-namespace-full")
 }
+
+// fullNamespace lets a team end its own outage.
+func (u tour) fullNamespace() {
+	u.addUser(u.t, "media")
+	u.millrace(u.t, "acl allow media all media.*")
+	for _, topic := range []string{"media.uploads", "media.thumbnails-of-last-year"} {
+		u.createTopic(u.t, topic, 1, 3)
+		u.fillTopic(topic)
+	}
+	u.millrace(u.t, "config alter topic media.thumbnails-of-last-year --set millrace.undelete.window.ms=1d")
+	u.millrace(u.t, "topic delete media.thumbnails-of-last-year --yes")
+	u.millrace(u.t, "namespace set media. --owner media@example.com --max-bytes 40MB")
+	defer u.millrace(u.t, "namespace delete media. --yes")
+	defer u.switchUser("media")()
+	for name, path := range map[string]string{
+		"overview": "", "topics": "topics", "topic": "topics/media.uploads", "produce": "topics/media.uploads/produce",
+	} {
+		u.open(path)
+		u.reloadUntil("Namespace media. is full", "Topic media.uploads 24", "Deleted topic media.thumbnails")
+		u.auditBoth("team-" + name)
+	}
+	u.open("deleted-topics")
+	u.auditBoth("team-deleted")
+	u.follow("Purge")
+	u.auditBoth("topic-purge")
+	u.fill("Type media.thumbnails-of-last-year to confirm", "media.thumbnails-of-last-year")
+	u.follow("Purge topic", "Overview")
+	u.reloadUntil("!is full")
+}

@@ -61,6 +61,9 @@ func (u tour) acls() {
 	u.follow("Create the missing ACLs")
 	u.auditBoth("acl-create")
 	u.follow("Create ACLs")
+	u.see(`There is no user "bob"`)
+	u.auditBoth("acl-doubt")
+	u.follow("Create ACLs anyway")
 	wantACLs(2)
 	u.reloadUntil("Allow WRITE topic:payments", "Allow DESCRIBE topic:payments")
 	u.auditBoth("acls")
@@ -69,6 +72,12 @@ func (u tour) acls() {
 	u.fill("Type bob to confirm", "bob")
 	u.follow("Delete ACL")
 	wantACLs(1)
+
+	u.millrace(u.t, "acl allow erin produce orders")
+	u.millrace(u.t, "acl deny erin produce orders --host 10.0.0.7")
+	u.open("acls/explain?user=erin&operation=produce&resource=orders")
+	u.reloadUntil("It is denied from 10.0.0.7", "Delete the DENY of WRITE")
+	u.auditBoth("acl-explain-exception")
 }
 
 func (u tour) quotas() {
@@ -89,6 +98,9 @@ func (u tour) quotas() {
 	u.fill("User", "bob", "Produce", "10MB")
 	u.audit("quota-create")
 	u.follow("Set quotas")
+	u.see(`There is no user "bob"`)
+	u.audit("quota-doubt")
+	u.follow("Set quotas anyway")
 	wantQuotas(10e6)
 	u.reloadUntil("Edit")
 	u.audit("quotas")
@@ -102,4 +114,7 @@ func (u tour) quotas() {
 	u.fill("Type bob to confirm", "bob")
 	u.follow("Remove quotas")
 	wantQuotas()
+	u.follow("Set quotas", "IP address")
+	u.see("Connections", "!Produce")
+	u.audit("quota-address")
 }

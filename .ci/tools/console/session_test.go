@@ -72,7 +72,15 @@ func (u tour) ownPassword() {
 	u.follow("dave", "Change password")
 	u.fill("Current password", "dave-secret", "Password", "a new secret", "Repeat the password", "a new secret")
 	u.auditBoth("own-password")
-	u.follow("Change password")
+	u.navigate(func() { // as in a double click, the browser gets no cookie from the first response
+		u.script(`(() => {
+			const button = probe.find("button", "Change password");
+			const body = new URLSearchParams(new FormData(button.form));
+			const headers = { Authorization: "Basic " + btoa("dave:dave-secret") };
+			fetch(location.href, { method: "POST", body, headers, credentials: "omit", redirect: "manual" })
+				.then(() => button.click());
+		})()`)
+	})
 	u.see("Changed your password.", "User:dave")
 	oldSession(2, http.StatusUnauthorized)
 	u.follow("Log out")

@@ -204,7 +204,11 @@ var importRules = map[string][]string{
 	"internal/backend/parquetfile": {"internal/table/iceberg", "internal/table/tabledata"},
 	"internal/testkit/buckettest":  {"node/host", "internal/base/ordered"},
 	// It alone opens a data directory without a broker.
-	"internal/server/wiring":   aboveBroker("internal/server/...", "net/resolve", "node/access", "node/datadir", "node/schemas"),
+	"internal/server/wiring": aboveBroker("internal/server/...", "net/resolve", "node/access", "node/datadir", "node/schemas"),
+	// The console decides what to offer from its broker's own metadata, which node.Newest returns.
+	"internal/server/web/console": aboveBroker(
+		"internal/server/...", "node/access", "node/catalog", "node/quota", "node/schemas",
+	),
 	"internal/server/walplace": {"node/datadir", "node/host", "node/host/machine"},
 	// Only tests import it.
 	"internal/server/web/webtest": {"millrace", "net/ports", "node", "node/catalog", "node/host", "node/login"},

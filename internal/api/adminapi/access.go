@@ -31,6 +31,16 @@ type AccessSettings struct {
 	Mechanisms []string `json:"mechanisms"`
 	// Connections counts the open client connections.
 	Connections int64 `json:"connections"`
+	// OtherUsers is nil from a broker of 0.8.0.
+	OtherUsers *OtherUsers `json:"otherUsers,omitempty"`
+}
+
+// OtherUsers are the users that a broker admits besides those whose passwords the cluster stores.
+type OtherUsers struct {
+	// Any is set if certificates or tokens can name users that the broker does not know.
+	Any bool `json:"any,omitempty"`
+	// Names are those in the broker's properties.
+	Names []string `json:"names,omitempty"`
 }
 
 // Rules returns the authorizer's rules. Those of nil are the defaults.

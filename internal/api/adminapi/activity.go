@@ -27,6 +27,8 @@ type ActivityReport struct {
 	Samples []ActivitySample `json:"samples,omitempty"`
 	// Faults has the Unix milliseconds since which each fault is seen. Its key is a problem's kind, followed by a broker if it has one.
 	Faults map[string]int64 `json:"faults,omitempty"`
+	// Spread has, for the kinds of faults that affect shards, since when the last of the affected ones has had it.
+	Spread map[string]int64 `json:"spread,omitempty"`
 	// Total is nil unless the load was asked for and may be seen. Measured is set if it and Topics have rates.
 	Total    *ActivityLoad           `json:"total,omitempty"`
 	Measured bool                    `json:"measured,omitempty"`

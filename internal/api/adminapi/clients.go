@@ -77,6 +77,8 @@ type ClientUsage struct {
 	Topics        []TopicUsage `json:"topics,omitempty"`
 	TopicsOmitted bool         `json:"topicsOmitted,omitempty"`
 	Symptoms      []Symptom    `json:"symptoms,omitempty"`
+	// WaitSeconds is what remains of a long throttle time. The client is reported during it, although it sends nothing.
+	WaitSeconds int64 `json:"waitSeconds,omitempty"`
 }
 
 // ClientCounts are totals over ClientsReport.Seconds.

@@ -84,6 +84,12 @@ var (
 		Cause:  "producers write to leaders, so it limits the throughput",
 		Action: "run `millrace balance now` to spread the leaders, or choose them: see `millrace move start --help`",
 	})
+	RecordLimit = define(Kind{
+		Name: "record-limit", Severity: Warning, Meaning: "A broker's message.max.bytes admits no record.",
+		Cause: "it applies to every topic that does not set max.message.bytes, whose producers get MESSAGE_TOO_LARGE",
+		Action: "raise it with `millrace config alter brokers --set message.max.bytes=1MB`, " +
+			"and remove a lower value that is set for the broker itself",
+	})
 	CertificateExpiring = define(Kind{
 		Name: "certificate-expiring", Severity: Warning, Meaning: "A broker's certificate expires within 14 days, or has expired.",
 		Cause:  "clients, or for the peer certificate other brokers, reject an expired certificate",

@@ -2,6 +2,7 @@ package aclexplain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"millrace/internal/base/human"
@@ -70,16 +71,22 @@ func (j *evaluator) deciding(asked access.Entry) ruling {
 	return r
 }
 
-// decide evaluates the operation and resource of asked.
-func (j *evaluator) decide(asked access.Entry) Decision {
+// rule returns the brokers' decision on the operation and resource of asked.
+func (j *evaluator) rule(asked access.Entry) (ruling, access.Decision) {
 	r := j.deciding(asked)
-	need, remark := r.need, r.remark
-	d := j.decideFor(&j.who, need)
-	if need.Resource == access.Cluster && need.Operation == access.IdempotentWrite && !d.Allowed {
+	d := j.decideFor(&j.who, r.need)
+	if r.need.Resource == access.Cluster && r.need.Operation == access.IdempotentWrite && !d.Allowed {
 		if writes := access.DecideAny(j.rules, j.acls, &j.who, access.Write, access.Topic); writes.Allowed {
-			d, remark = writes, "WRITE on any topic covers it"
+			d, r.remark = writes, "WRITE on any topic covers it"
 		}
 	}
+	return r, d
+}
+
+// decide is rule in words.
+func (j *evaluator) decide(asked access.Entry) Decision {
+	r, d := j.rule(asked)
+	need, remark := r.need, r.remark
 	a := Decision{
 		Operation: asked.Operation.String(), Resource: external(asked).Argument, Allowed: d.Allowed, Group: d.Group(),
 	}
@@ -96,13 +103,25 @@ func (j *evaluator) decide(asked access.Entry) Decision {
 	if remark != "" {
 		a.Reason = remark + "; " + a.Reason
 	}
-	if e := j.hostException(asked); e != nil {
+	if e := j.exception(asked, false); e != nil {
 		a.Reason += "; a host-specific ACL differs: " + admin.DescribeACL(e)
+		a.noteException(e)
 	}
-	if e := j.groupException(asked); e != nil {
+	if e := j.exception(asked, true); e != nil {
 		a.Reason += "; for a member of a group, an ACL differs: " + admin.DescribeACL(e)
+		a.noteException(e)
+	}
+	if a.Varies {
+		a.Sentence += ", with exceptions"
 	}
 	return a
+}
+
+func (a *Decision) noteException(e *access.Entry) {
+	a.Varies = true
+	if !e.Allow {
+		a.Denials = append(a.Denials, *e)
+	}
 }
 
 func (j *evaluator) decideFor(who *access.Who, need access.Entry) access.Decision {
@@ -120,6 +139,9 @@ func (j *evaluator) giveReason(a *Decision, d access.Decision, need access.Entry
 		a.Reason = "the resource has no ACL, and allow.everyone.if.no.acl.found is true"
 	case access.EntryDecides:
 		a.Entry, a.Reason = external(d.Entry), "matching ACL: "+admin.DescribeACL(&d.Entry)
+		if !d.Allowed {
+			a.Denials = append(a.Denials, d.Entry)
+		}
 		if d.GroupsUnknown {
 			a.Reason += ", which applies because the token's groups are unknown"
 		}
@@ -136,35 +158,34 @@ func (j *evaluator) giveReason(a *Decision, d access.Decision, need access.Entry
 func (j *evaluator) reverses(e *access.Entry, decided access.Entry, who access.Who) bool {
 	other := *j
 	other.who = who
-	d := other.decideFor(&who, other.deciding(decided).need)
+	_, d := other.rule(decided)
 	return d.Allowed != decided.Allow && d.Entry == *e
 }
 
-// groupException finds the ACL of a group that reverses a decision for its members, if no groups were given.
-func (j *evaluator) groupException(decided access.Entry) *access.Entry {
-	if len(j.who.Groups()) > 0 {
-		return nil
-	}
-	for i := range j.entries {
-		e, member := &j.entries[i], j.who
-		member.Principals = []string{j.who.User(), e.Principal}
-		if strings.HasPrefix(e.Principal, access.GroupPrefix) && e.Allow != decided.Allow &&
-			j.reverses(e, decided, member) {
-			return e
+// otherClient returns a client that an ACL applies to, and that differs from the question's only in what that leaves
+// open: its address, or its groups. It returns false if the ACL depends on neither, or is another principal's.
+func (j *evaluator) otherClient(e *access.Entry) (who access.Who, differs bool) {
+	who = j.who
+	if e.Principal != access.Everybody && !slices.Contains(who.Principals, e.Principal) {
+		if len(who.Groups()) > 0 || !strings.HasPrefix(e.Principal, access.GroupPrefix) {
+			return who, false
 		}
+		who.Principals, differs = []string{j.who.User(), e.Principal}, true
 	}
-	return nil
+	if who.Host == access.Anywhere && e.Host != access.Anywhere {
+		who.Host, _, _ = strings.Cut(e.Host, "/")
+		differs = true
+	}
+	return who, differs
 }
 
-// hostException finds a host-specific ACL that reverses a decision for its host, if no client address was given.
-func (j *evaluator) hostException(decided access.Entry) *access.Entry {
-	if j.who.Host != access.Anywhere {
-		return nil
-	}
+// exception finds an ACL that reverses a decision for another client: the member of a group, or else one at a host.
+func (j *evaluator) exception(decided access.Entry, ofGroup bool) *access.Entry {
 	for i := range j.entries {
-		e, there := &j.entries[i], j.who
-		there.Host, _, _ = strings.Cut(e.Host, "/")
-		if e.Host != access.Anywhere && e.Allow != decided.Allow && j.reverses(e, decided, there) {
+		e := &j.entries[i]
+		who, differs := j.otherClient(e)
+		isMember := !slices.Equal(who.Principals, j.who.Principals)
+		if differs && isMember == ofGroup && e.Allow != decided.Allow && j.reverses(e, decided, who) {
 			return e
 		}
 	}

@@ -20,6 +20,13 @@ type Explanation struct {
 	Unknown bool `json:"unknown,omitempty"`
 	// Only is set if just some requests for a subject are allowed, and says which.
 	Only string `json:"only,omitempty"`
+	// Exceptions are the clients for which the opposite of Allowed holds, such as "from 10.0.0.7". They depend on what
+	// the question leaves open.
+	Exceptions []string `json:"exceptions,omitempty"`
+	// NeverChecked says why no request needs what was asked.
+	NeverChecked string `json:"neverChecked,omitempty"`
+	// Grant is the operation or role whose ACLs would allow it. It is empty if none would.
+	Grant string `json:"-"`
 	// NeverMatching are the principal's ACLs that no request can match.
 	NeverMatching []admin.ACL `json:"neverMatching"`
 	Rights        []Decision  `json:"rights"`
@@ -49,8 +56,13 @@ type Decision struct {
 	// Nearest is an ACL that would allow the operation if one attribute were different.
 	Nearest *admin.ACL `json:"nearest,omitempty"`
 
+	// Varies is set if the decision is the opposite at some address, or for the members of some group.
+	Varies bool `json:"varies,omitempty"`
+
 	// Sentence states the decision.
 	Sentence string `json:"-"`
+	// Denials are the DENYs that Reason names as deciding, for this client or for others.
+	Denials []access.Entry `json:"-"`
 }
 
 // Explain answers a question.
@@ -89,7 +101,16 @@ func (j *evaluator) explain(q *Question) *Explanation {
 		// It needs a line only if granting what was asked would not help.
 		if d := j.decide(implied); !d.Allowed && (e.Allowed || d.Entry != nil) {
 			e.Allowed, e.Rights = false, append(e.Rights, d)
+		} else if len(d.Denials) > 0 && !slices.ContainsFunc(e.Rights, func(r Decision) bool { return r.Varies }) {
+			e.Rights = append(e.Rights, d)
 		}
+	}
+	if q.subject() == "" { // the Schema Registry maps such operations to its own
+		e.NeverChecked = changecheck.NeverChecked(&q.asked[0])
+	}
+	e.Exceptions = j.exceptions(q, e.Allowed)
+	if !e.Allowed && !e.Unknown && e.NeverChecked == "" {
+		e.Grant = j.grant(q)
 	}
 	if e.Allowed && q.groupless {
 		e.WithoutGroup = "no consumer group was checked: a consumer that joins one also needs READ on it"

@@ -20,6 +20,9 @@ type Question struct {
 	asked, implied []access.Entry
 	// groupless is set for consuming, if the question names no consumer group.
 	groupless bool
+	// action is what was asked for, and entries are the ACLs that `millrace acl allow` would create for it.
+	action  string
+	entries []access.Entry
 }
 
 // NewQuestion parses the arguments of `millrace acl explain`. groups are those that the user's token names, which the
@@ -35,6 +38,7 @@ func NewQuestion(o *admin.ACLRequest, user, action, on string, groups []string) 
 	}
 	first := entries[0]
 	q := &Question{Who: access.Who{Principals: []string{first.Principal}, Host: o.Host}}
+	q.action, q.entries = action, entries
 	if address, ok := access.Address(o.Host); ok {
 		q.Who.Host = address
 	} else if o.Host != access.Anywhere {
@@ -72,7 +76,8 @@ func (q *Question) addRole(entries []access.Entry) {
 			q.implied = append(q.implied, e)
 		}
 	}
-	if e := entries[0]; e.Operation == access.Write && !transactional { // producers are idempotent by default
+	if e := entries[0]; e.Operation == access.Write && e.Resource == access.Topic && !transactional {
+		// Producers are idempotent by default.
 		e.Resource, e.Name, e.Operation = access.Cluster, access.ClusterName, access.IdempotentWrite
 		q.implied = append(q.implied, e)
 	}

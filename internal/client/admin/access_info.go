@@ -62,3 +62,22 @@ func (k Client) OpenConnections(ctx context.Context, broker int32) (open int64, 
 	}
 	return info.Settings.Connections, true
 }
+
+// OtherUsers returns the users in the brokers' properties, and whether only those and the stored ones can
+// authenticate. Brokers that do not respond, or do not disclose it, are taken to be set up like the others.
+func (k Client) OtherUsers(ctx context.Context) (names []string, complete bool) {
+	ids, err := k.brokerIDs(ctx)
+	if err != nil {
+		return nil, false
+	}
+	disclosed, admitsAny := false, false
+	for _, r := range askEach(ctx, ids, func(ctx context.Context, id int32) (*adminapi.AccessInfo, error) {
+		return Call(ctx, k, id, adminapi.CallAccessInfo, &adminapi.AccessQuery{})
+	}) {
+		if r.err == nil && r.value.Settings != nil && r.value.Settings.OtherUsers != nil {
+			other := r.value.Settings.OtherUsers
+			names, disclosed, admitsAny = append(names, other.Names...), true, admitsAny || other.Any
+		}
+	}
+	return names, disclosed && !admitsAny
+}

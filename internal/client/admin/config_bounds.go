@@ -2,6 +2,7 @@ package admin
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -35,4 +36,14 @@ func groupBoundHint(message *string, changes []ConfigChange) string {
 		hint += ", and cannot be " + value + " either (" + invalid.Why + ")"
 	}
 	return hint
+}
+
+// TinySize shows the meaning of a size or byte rate that has almost certainly lost its unit, or returns "". per is ""
+// or "/s".
+func TinySize(what string, bytes float64, per string) string {
+	if bytes <= 0 || bytes >= 1000 {
+		return ""
+	}
+	return fmt.Sprintf("%s is only %v B%s, since a number without a unit counts bytes; for megabytes, write %[2]vMB",
+		what, bytes, per)
 }

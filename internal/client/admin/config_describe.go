@@ -22,6 +22,8 @@ type Config struct {
 	Sensitive     bool            `json:"sensitive,omitempty"`
 	Synonyms      []configSynonym `json:"synonyms,omitempty"`
 	Documentation string          `json:"documentation,omitempty"`
+	// Fallback applies while Value is nil. Few configs have one.
+	Fallback *ConfigFallback `json:"fallback,omitempty"`
 }
 
 // configSynonym is a config's value at one source. Synonyms are ordered by precedence.
@@ -91,7 +93,8 @@ func describeConfigs(ctx context.Context, to kmsg.Requestor, r ConfigResource, n
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	q.IncludeSynonyms, q.IncludeDocumentation = true, true
 	resource := kmsg.NewDescribeConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName, resource.ConfigNames = r.resourceType, r.Name, names
+	resource.ResourceType, resource.ResourceName = r.resourceType, r.Name
+	resource.ConfigNames = withFallbackNames(names)
 	q.Resources = append(q.Resources, resource)
 	a, err := q.RequestWith(ctx, to)
 	if err != nil {
@@ -100,7 +103,9 @@ func describeConfigs(ctx context.Context, to kmsg.Requestor, r ConfigResource, n
 	if len(a.Resources) != 1 {
 		return nil, fmt.Errorf("the broker described %d resources instead of %v", len(a.Resources), r)
 	}
-	return r.describedConfigs(&a.Resources[0])
+	configs, err := r.describedConfigs(&a.Resources[0])
+	added := resource.ConfigNames[len(names):]
+	return slices.DeleteFunc(configs, func(c Config) bool { return slices.Contains(added, c.Name) }), err
 }
 
 // describedConfigs returns the configs in the resource's part of a response, by name.
@@ -123,14 +128,19 @@ func (r ConfigResource) describedConfigs(a *kmsg.DescribeConfigsResponseResource
 		configs = append(configs, d)
 	}
 	slices.SortFunc(configs, func(a, b Config) int { return strings.Compare(a.Name, b.Name) })
+	addFallbacks(configs)
 	return configs, nil
 }
 
-// DisplayValue returns the value, or a placeholder if it is sensitive, null or empty.
+func (d *Config) fallsBack() bool { return d.Value == nil && d.Fallback != nil }
+
+// DisplayValue returns the value that applies, or a placeholder if it is sensitive, null or empty.
 func (d *Config) DisplayValue() string {
 	switch {
 	case d.Sensitive:
 		return "(hidden)"
+	case d.fallsBack():
+		return d.Fallback.Value
 	case d.Value == nil:
 		return "(none)"
 	case *d.Value == "":
@@ -145,6 +155,9 @@ func DescribeSource(d *Config) string {
 		config.TopicSource.String(): "set for the topic", config.BrokerSource.String(): "set for the broker",
 		config.ClusterSource.String(): "set for all brokers", config.StaticSource.String(): "static broker config",
 		config.DefaultSource.String(): "default", config.GroupSource.String(): "set for the group", config.MetricsSource.String(): "set for the subscription",
+	}
+	if d.fallsBack() {
+		return "from " + d.Fallback.Name
 	}
 	text := words[d.Source]
 	if text == "" {

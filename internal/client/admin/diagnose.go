@@ -20,6 +20,8 @@ type Finding struct {
 	Message string `json:"message"`
 	// Since is when it was first seen, at most a sampling interval after it began; zero if unknown.
 	Since time.Time `json:"since,omitzero"`
+	// SomeSince is set if a problem of partitions has spread: some had it from then on, and all since Since.
+	SomeSince time.Time `json:"someSince,omitzero"`
 	// Why and Action are empty if neither the broker nor this client knows the kind.
 	Why      string          `json:"why"`
 	Action   string          `json:"action"`
@@ -59,10 +61,28 @@ func (k Client) Diagnose(ctx context.Context, h *health.Report, a Activity) []Fi
 }
 
 func (a Activity) finding(p health.Problem, severity health.Severity) Finding {
-	return Finding{
+	f := Finding{
 		Kind: p.Kind, Warning: severity == health.Warning, Severity: severity, Subject: p.Subject, Examples: p.Examples,
 		Message: DescribeProblem(p), Since: a.since(p), Why: p.Cause, Action: p.Action,
 	}
+	if all := a.spreadSince(p.Kind); all.After(f.Since) {
+		if !health.UnderMinISR.Is(p) { // its earlier time is that of a lesser problem
+			f.SomeSince = f.Since
+		}
+		f.Since = all
+	}
+	return f
+}
+
+// spreadSince returns since when all partitions with a kind of problem have had it, or zero if no broker reports that.
+// The earliest report counts, since a broker knows nothing from before its start.
+func (a Activity) spreadSince(kind string) (since time.Time) {
+	for _, r := range a {
+		if ms := r.Spread[kind]; ms > 0 && (since.IsZero() || ms < since.UnixMilli()) {
+			since = time.UnixMilli(ms).UTC()
+		}
+	}
+	return since
 }
 
 // since returns when a problem began, from the brokers' histories unless its feature knows. It is zero if unknown.

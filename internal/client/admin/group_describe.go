@@ -46,6 +46,9 @@ type Group struct {
 	TopicsHidden bool `json:"topicsHidden,omitempty"`
 	// MembersHidden is set if Members is empty because the group uses such a topic. Only DescribeVisibleGroup sets it.
 	MembersHidden bool `json:"membersHidden,omitempty"`
+
+	// unlisted are the partitions of Uncommitted, and the empty ones that are not in Partitions either.
+	unlisted []GroupPartition
 }
 
 // GroupMember is a member of a group.
@@ -268,9 +271,7 @@ func (k Client) addGroupPartitions(ctx context.Context, g *Group) error {
 			g.Partitions = append(g.Partitions, *p)
 		}
 	}
-	slices.SortFunc(g.Partitions, func(a, b GroupPartition) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
+	slices.SortFunc(g.Partitions, compareGroupPartitions)
 	if g.ReplayOf != "" {
 		return nil
 	}
@@ -290,12 +291,15 @@ func (k Client) addUncommitted(ctx context.Context, g *Group, ends kadm.ListedOf
 		p := GroupPartition{Topic: o.Topic, Partition: o.Partition, Committed: -1, End: -1, Lag: -1}
 		if o.Err == nil {
 			p.End = o.Offset
+		} else {
+			p.Error = partitionTrouble(o.Err)
 		}
 		all = append(all, p)
 	})
 	k.markEmpty(ctx, all)
 	g.Uncommitted = map[string][]int32{}
-	for _, p := range all[copy(g.Partitions, all):] {
+	g.unlisted = all[copy(g.Partitions, all):]
+	for _, p := range g.unlisted {
 		if p.lagUnknown() {
 			g.Uncommitted[p.Topic] = append(g.Uncommitted[p.Topic], p.Partition)
 		}

@@ -8,7 +8,8 @@ import (
 
 // BlockingTransactions finds the open transactions that would block the group's read_committed consumers. That includes
 // the partitions without a commit, because a consumer that is blocked from its start never makes one. Topics that
-// cannot be queried in time are skipped.
+// cannot be queried in time are skipped. Brokers do not know a group's isolation level, but one that has committed
+// beyond a last stable offset reads uncommitted records, and is never blocked.
 func (k Client) BlockingTransactions(ctx context.Context, g *Group) []BlockedPartition {
 	if g.Type == "share" {
 		return nil
@@ -37,8 +38,13 @@ func (k Client) BlockingTransactions(ctx context.Context, g *Group) []BlockedPar
 		for _, h := range held {
 			// Many clients commit the offset after their last record, where the marker of its transaction is.
 			offset := next[topic][h.Partition]
-			reached := offset < 0 || offset+1 >= h.Stable
-			if h.End >= 0 && reached {
+			switch {
+			case h.End < 0:
+			case offset > h.Stable:
+				return nil
+			case offset < 0 || offset+1 >= h.Stable:
+				h.Text = append(h.Text,
+					"the group waits for it only if its consumers have isolation.level=read_committed")
 				all = append(all, h)
 			}
 		}

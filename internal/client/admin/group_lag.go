@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -103,6 +104,43 @@ func (k Client) markEmpty(ctx context.Context, partitions []GroupPartition) {
 		start, err := LookupOffset(starts, p.Topic, p.Partition)
 		p.empty = p.End == 0 || (err == nil && start == p.End)
 	}
+}
+
+func compareGroupPartitions(a, b GroupPartition) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+}
+
+// AllPartitions returns every partition of the group's topics, also those without a member or a committed offset.
+func (g *Group) AllPartitions() []GroupPartition {
+	all := slices.Concat(g.Partitions, g.unlisted)
+	slices.SortFunc(all, compareGroupPartitions)
+	return all
+}
+
+// WhyNoLag says why a consumer group's partition shows no lag, or is empty.
+func (p GroupPartition) WhyNoLag() string {
+	switch {
+	case p.Error != "" || p.Committed >= 0:
+		return p.Error
+	case p.empty:
+		return "no committed offset, and no records"
+	}
+	return "no committed offset, so the lag is unknown"
+}
+
+// Uncounted explains the partitions that the lag omits for lack of a committed offset, or is empty.
+func (g *Group) Uncounted() string {
+	omitted := map[string][]int32{}
+	for _, p := range g.AllPartitions() {
+		if p.Committed < 0 && p.lagUnknown() {
+			omitted[p.Topic] = append(omitted[p.Topic], p.Partition)
+		}
+	}
+	if len(omitted) == 0 {
+		return ""
+	}
+	return "the lag omits " + namePartitions(omitted) + ", where the group has no committed offset; " +
+		"a consumer starts there as its auto.offset.reset says"
 }
 
 // Behind returns the age in seconds of the oldest record that is known to be uncommitted. It is -1 if there is lag, but

@@ -67,8 +67,8 @@ func DescribeOwnQuotas(quotas []adminapi.OwnQuota) string {
 
 func describeOwnQuota(q adminapi.OwnQuota) string {
 	text := fmt.Sprint(q.Key, " ", q.Rate) // a kind of a later release
-	if i := slices.IndexFunc(QuotaKinds, func(k QuotaKind) bool { return k.Key == q.Key }); i >= 0 {
-		text = QuotaKinds[i].Name + " " + QuotaKinds[i].Format(q.Rate)
+	if kind, known := QuotaKindOf(q.Key); known {
+		text = kind.Name + " " + kind.Format(q.Rate)
 	}
 	if q.ClientID != nil {
 		text += " with client ID " + human.Printable(*q.ClientID)
@@ -135,6 +135,9 @@ func (k Client) BudgetWarnings(ctx context.Context, declared ...adminapi.Namespa
 				warning += "; " + held.String()
 			}
 			warnings[n.Prefix] = []string{warning}
+		}
+		if doubt := TinySize("its budget", float64(n.MaxBytes), ""); doubt != "" {
+			warnings[n.Prefix] = append(warnings[n.Prefix], doubt)
 		}
 	}
 	return warnings

@@ -14,7 +14,8 @@ import (
 // ResetRequest selects partitions of a group, and the offsets to reset them to.
 type ResetRequest struct {
 	Group string
-	// Topics are selectors of the form topic or topic:0,1. allTopics selects every partition with a committed offset instead.
+	// Topics are selectors of the form topic or topic:0,1. AllTopics instead selects the topics in which the group has
+	// committed; see groupPartitions.
 	Topics    []string
 	AllTopics bool
 	// Strategy is to-earliest, to-latest, to-current, to-datetime, by-duration, to-offset, shift-by or from-file.
@@ -24,6 +25,9 @@ type ResetRequest struct {
 	At       time.Time // for to-datetime and by-duration
 	// Offsets are the targets for from-file, by topic and partition. They also select the partitions.
 	Offsets map[string]map[int32]int64
+
+	// untouched are the partitions of the group's topics that PlanReset has left out, for Effect.
+	untouched map[string][]int32
 }
 
 // timestamp returns the target time, if the strategy has one.
@@ -134,15 +138,36 @@ func (k Client) resetPartitions(ctx context.Context, o *ResetRequest, committed 
 		}
 		return chosen, nil
 	case o.AllTopics:
-		for topic, list := range committed {
-			chosen[topic] = sortedPartitions(list)
-		}
-		if len(chosen) == 0 {
-			return nil, &UncommittedError{Group: o.Group}
-		}
-		return chosen, nil
+		return k.groupPartitions(ctx, o, committed)
 	}
 	return k.selectPartitions(ctx, o.Topics)
+}
+
+// groupPartitions returns the partitions of the topics in which a group has committed. Many clients never commit in a
+// partition that was empty, and would start at its end. A reset to a time or to the start therefore covers those too.
+// Other targets leave them to the consumer's auto.offset.reset.
+func (k Client) groupPartitions(
+	ctx context.Context, o *ResetRequest, committed kadm.OffsetResponses,
+) (map[string][]int32, error) {
+	if len(committed) == 0 {
+		return nil, &UncommittedError{Group: o.Group}
+	}
+	all, err := k.selectPartitions(ctx, sortedKeys(committed))
+	if _, timed := o.timestamp(); err != nil || timed || o.Strategy == "to-earliest" {
+		return all, err
+	}
+	chosen := map[string][]int32{}
+	o.untouched = map[string][]int32{}
+	for topic, partitions := range all {
+		for _, partition := range partitions {
+			if _, listed := committed[topic][partition]; listed {
+				chosen[topic] = append(chosen[topic], partition)
+			} else {
+				o.untouched[topic] = append(o.untouched[topic], partition)
+			}
+		}
+	}
+	return chosen, nil
 }
 
 // resolve computes the new offset. timed is the offset for the target time.

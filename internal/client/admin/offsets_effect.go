@@ -17,6 +17,8 @@ type ResetEffect struct {
 	Passed      int64 `json:"uncommittedSkipped"`
 	// AtEnd is the number of partitions that move to their end, because they have no record as late as the target time.
 	AtEnd int `json:"partitionsWithoutLaterRecord"`
+	// Untouched are the partitions of the group's topics that have no committed offset, and get none.
+	Untouched map[string][]int32 `json:"untouched,omitempty"`
 
 	committed int
 	replayOf  string
@@ -25,6 +27,7 @@ type ResetEffect struct {
 // Effect sums up a plan of PlanReset.
 func (o *ResetRequest) Effect(plan []OffsetReset) (e ResetEffect) {
 	_, timed := o.timestamp()
+	e.Untouched = o.untouched
 	for _, r := range plan {
 		e.replayOf = r.replayOf
 		if timed && r.New == r.End {
@@ -72,7 +75,28 @@ func (e ResetEffect) Notes() (notes []string) {
 		notes = append(notes, "the group moves to the end of "+human.Count(e.AtEnd, "partition")+
 			", where no record is as late as that time")
 	}
+	if len(e.Untouched) > 0 {
+		notes = append(notes, "the reset leaves out "+namePartitions(e.Untouched)+", where the group has no committed "+
+			"offset; its consumers start there as their auto.offset.reset says, unless you name the topic")
+	}
 	return notes
+}
+
+// namePartitions lists partitions as topic:0,1. Of many it names the first, and counts the rest.
+func namePartitions(all map[string][]int32) string {
+	const maxNamed = 30
+	named, room, rest := map[string][]int32{}, maxNamed, 0
+	for _, topic := range sortedKeys(all) {
+		n := min(room, len(all[topic]))
+		if n > 0 {
+			named[topic] = all[topic][:n]
+		}
+		room, rest = room-n, rest+len(all[topic])-n
+	}
+	if rest > 0 {
+		return human.Partitions(named) + " and " + human.Count(rest, "more partition")
+	}
+	return human.Partitions(named)
 }
 
 // UncommittedError refuses a reset that needs committed offsets: any of the group, or with a Topic that of one

@@ -44,7 +44,34 @@ var QuotaKinds = []QuotaKind{
 	{"connections", "connection_creation_rate", "/s", "new connections per second from an IP address"},
 }
 
-func (k QuotaKind) inBytes() bool { return strings.HasSuffix(k.Key, "byte_rate") }
+// AppliesTo reports whether entities of a type can have the limit. Only IP addresses have a connection rate, and they
+// have nothing else.
+func (k QuotaKind) AppliesTo(entityType string) bool {
+	return (k.Name == "connections") == (entityType == "ip")
+}
+
+// InBytes reports whether the limit counts bytes.
+func (k QuotaKind) InBytes() bool { return strings.HasSuffix(k.Key, "byte_rate") }
+
+// QuotaKindOf returns the limit with one of Kafka's keys.
+func QuotaKindOf(key string) (_ QuotaKind, known bool) {
+	i := slices.IndexFunc(QuotaKinds, func(k QuotaKind) bool { return k.Key == key })
+	if i < 0 {
+		return QuotaKind{}, false
+	}
+	return QuotaKinds[i], true
+}
+
+// Misfit says why entities of a type cannot have the limit, or returns "".
+func (k QuotaKind) Misfit(entityType string) string {
+	switch {
+	case k.AppliesTo(entityType):
+		return ""
+	case entityType == "ip":
+		return "an IP address can have only a limit on connections, and none on " + k.Name
+	}
+	return "only an IP address can have a limit on connections"
+}
 
 // Parse reads a value as people write it.
 func (k QuotaKind) Parse(text string) (float64, error) {
@@ -54,12 +81,12 @@ func (k QuotaKind) Parse(text string) (float64, error) {
 	if k.Unit == "%" {
 		text = strings.TrimSuffix(text, k.Unit)
 	}
-	return human.ParseRate(text, k.inBytes())
+	return human.ParseRate(text, k.InBytes())
 }
 
 // Format returns a value with its unit.
 func (k QuotaKind) Format(v float64) string {
-	if k.inBytes() {
+	if k.InBytes() {
 		return human.ByteRate(v)
 	}
 	return strconv.FormatFloat(v, 'f', -1, 64) + k.Unit

@@ -109,7 +109,9 @@ func (k Client) MeasureProgress(ctx context.Context, moves []Reassignment) {
 // measure sets Size, Total and Left from the reports of the brokers.
 func (m *Reassignment) measure(reports map[int32]adminapi.MoveProgress) {
 	m.Size, m.Total, m.Left, m.Full, m.Sealed = 0, 0, 0, nil, false
+	sized := false
 	for _, r := range reports {
+		sized = sized || r.Old != nil || (r.New != nil && r.New.Whole)
 		m.Full, m.Sealed = append(m.Full, r.Full...), m.Sealed || r.Sealed
 		m.Decided = m.Decided || (r.Decided && r.Begun == m.Begun) // the broker that has listed it may lag
 		if r.Throttle > 0 && (m.Throttle == 0 || r.Throttle < m.Throttle) {
@@ -137,6 +139,11 @@ func (m *Reassignment) measure(reports map[int32]adminapi.MoveProgress) {
 			m.Left += m.Size - min(r.New.Bytes, m.Size)
 		}
 	}
+	silent := func(broker int32) bool {
+		_, reported := reports[broker]
+		return !reported
+	}
+	m.SizeUnknown = !sized && slices.ContainsFunc(m.From, silent)
 	slices.Sort(m.Full)
 	m.WaitsFor = m.waitsFor()
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -40,7 +41,7 @@ func (k Client) DescribeRetentionLoss(
 		err = k.limitToReplicas(ctx, loss, *scope.Broker)
 	}
 	if err != nil {
-		return "it is unknown how many records retention will delete (" + human.RootCause(err).Error() + ")", -1
+		return "it is unknown how many records retention will delete (" + uncountedBecause(err) + ")", -1
 	}
 	topics := map[string]bool{}
 	for p, n := range loss.records {
@@ -73,6 +74,23 @@ func (k Client) DescribeRetentionLoss(
 		return text, total
 	}
 	return text + "retention will delete " + deleted + ", but none before its whole segment is beyond the limits", total
+}
+
+var errNoSize = errors.New("the size of a partition is not available")
+
+// uncountedBecause words the failure of a count. The client library's own errors name addresses and system calls.
+func uncountedBecause(err error) string {
+	code, isCode := errors.AsType[*kerr.Error](err)
+	_, unauthorized := errors.AsType[*kadm.AuthError](err)
+	switch {
+	case errors.Is(err, errNoSize):
+		return "a leader did not report its size, which needs DESCRIBE on the cluster"
+	case unauthorized, isCode && DeniedResource(code.Code) != "":
+		return "you may not describe all that this needs"
+	case isCode && !code.Retriable:
+		return "a broker responded with " + code.Message
+	}
+	return "a partition has no leader, or its leader did not respond"
 }
 
 // retentionHolders asks the leaders what holds keep of a loss. The records of a leader that cannot tell, such as one of
@@ -220,7 +238,7 @@ func (k Client) addBeyondSize(ctx context.Context, loss *retentionLoss, topic st
 	for i, size := range k.MeasurePartitions(ctx, t) {
 		p, bytes := t.Partitions[i], max(size.LocalBytes, size.RemoteBytes)
 		if min(size.LocalBytes, p.LogStart, p.LogEnd) < 0 {
-			return errors.New("the size of a partition is not available")
+			return errNoSize
 		}
 		if bytes <= limit {
 			continue

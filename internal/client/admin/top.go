@@ -71,6 +71,8 @@ type TopClient struct {
 	// Throttled is the rate of throttled responses, and ThrottleMs their average throttle time.
 	Throttled  float64 `json:"throttledPerSecond"`
 	ThrottleMs float64 `json:"throttleMs"`
+	// WaitSeconds is what remains of a long throttle time, during which the client may send nothing.
+	WaitSeconds int64 `json:"waitSeconds,omitempty"`
 	TopBatches
 	// Topics are the busiest that the caller may describe, in that order.
 	Topics []TopTopic `json:"topics"`
@@ -128,6 +130,9 @@ type QuotaAdvice struct {
 	Scope string `json:"scope"`
 	// Entity is whom a quota for the client names, or nil if none can.
 	Entity []QuotaEntity `json:"entity,omitempty"`
+	// Limit is the QuotaKind.Name that Command sets, and Value what it sets it to.
+	Limit string `json:"limit,omitempty"`
+	Value string `json:"value,omitempty"`
 }
 
 // Name returns the client ID for display: with "*" after a prefix, and "-" if it is empty. It is not escaped.
@@ -157,7 +162,7 @@ func (c *TopClient) sortValue(by string) float64 {
 	case "errors":
 		return c.Errors
 	case "throttle":
-		return c.Throttled * c.ThrottleMs
+		return max(c.Throttled*c.ThrottleMs, 1000*float64(min(c.WaitSeconds, 1))) // milliseconds of each second
 	case "connects":
 		return c.Connects
 	case "batch":

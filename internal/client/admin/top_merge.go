@@ -126,6 +126,7 @@ func newTopClient(identity adminapi.ClientIdentity, parts usageParts) TopClient 
 	for _, p := range parts {
 		c.Brokers = append(c.Brokers, p.broker)
 		c.Connections += p.Connections
+		c.WaitSeconds = max(c.WaitSeconds, p.WaitSeconds)
 		records.add(&p.RecordCounts, p.seconds)
 	}
 	slices.Sort(c.Brokers)
@@ -133,7 +134,7 @@ func newTopClient(identity adminapi.ClientIdentity, parts usageParts) TopClient 
 	c.TopBatches = records.batchSizes()
 	c.Quota = byteQuota(identity, parts)
 	c.Advice = advise(&c, parts)
-	if c.Throttled > 0 {
+	if c.Throttled > 0 || c.WaitSeconds > 0 {
 		c.withdrawQuotas()
 	}
 	return c

@@ -29,17 +29,17 @@ func halfOfBytes(rate float64) string {
 }
 
 func produceQuota(c adminapi.ClientIdentity, parts usageParts) QuotaAdvice {
-	return clientQuota(c, "--produce "+halfOfBytes(parts.peak(func(p usagePart) int64 { return p.BytesIn })))
+	return clientQuota(c, "produce", halfOfBytes(parts.peak(func(p usagePart) int64 { return p.BytesIn })))
 }
 
 func consumeQuota(c adminapi.ClientIdentity, parts usageParts) QuotaAdvice {
-	return clientQuota(c, "--consume "+halfOfBytes(parts.peak(func(p usagePart) int64 { return p.FetchedBytes })))
+	return clientQuota(c, "consume", halfOfBytes(parts.peak(func(p usagePart) int64 { return p.FetchedBytes })))
 }
 
 func requestQuota(c adminapi.ClientIdentity, parts usageParts) QuotaAdvice {
 	const minPercent = 0.001
 	percent := 100 * parts.peak(func(p usagePart) int64 { return p.BusyNanos }) / float64(time.Second)
-	return clientQuota(c, "--requests "+half(percent, minPercent))
+	return clientQuota(c, "requests", half(percent, minPercent))
 }
 
 // byteQuota limits the busier direction, or the requests of a client that neither writes nor reads records.
@@ -64,28 +64,31 @@ func connectionQuota(c adminapi.ClientIdentity, parts usageParts) QuotaAdvice {
 		Command: fmt.Sprintf("millrace quota set --ip %s --connections %d", flagValue(c.Address), limit),
 		Scope:   perBroker + "it limits the new connections of all clients at this address, your own included",
 		Entity:  []QuotaEntity{{"ip", &c.Address}},
+		Limit:   "connections", Value: strconv.FormatInt(limit, 10),
 	}
 }
 
 // clientQuota names both the user and the client ID if it can, because no other quota takes precedence over that one.
-func clientQuota(c adminapi.ClientIdentity, limit string) QuotaAdvice {
+func clientQuota(c adminapi.ClientIdentity, limit, value string) QuotaAdvice {
 	user, id := flagValue(c.User), flagValue(c.ClientID)
 	switch {
 	case user == "":
 		return QuotaAdvice{Scope: "no quota command can name this user"}
 	case id != "" && !c.Prefix:
 		return QuotaAdvice{
-			Command: fmt.Sprintf("millrace quota set --user %s --client-id %s %s", user, id, limit),
+			Command: fmt.Sprintf("millrace quota set --user %s --client-id %s --%s %s", user, id, limit, value),
 			Scope:   perBroker + "all clients with this user and client ID share it, at any address",
 			Entity:  []QuotaEntity{{"user", &c.User}, {"client-id", &c.ClientID}},
+			Limit:   limit, Value: value,
 		}
 	case "User:"+c.User == access.Anonymous: // a quota for that user would limit everybody
 		return QuotaAdvice{Scope: "no quota can select this client: it needs a user, or a fixed, printable client.id"}
 	}
 	return QuotaAdvice{
-		Command: fmt.Sprintf("millrace quota set --user %s %s", user, limit),
+		Command: fmt.Sprintf("millrace quota set --user %s --%s %s", user, limit, value),
 		Scope:   perBroker + "all clients of this user share it, since this one has no fixed, printable client.id",
 		Entity:  []QuotaEntity{{"user", &c.User}},
+		Limit:   limit, Value: value,
 	}
 }
 
@@ -93,9 +96,10 @@ func clientQuota(c adminapi.ClientIdentity, limit string) QuotaAdvice {
 // look would suggest halving that again.
 func (c *TopClient) withdrawQuotas() {
 	const throttled = "a quota throttles it already, so its rate is no basis for another; see `millrace quota list`"
-	c.Quota.Command, c.Quota.Scope = "", throttled
+	c.Quota.Command, c.Quota.Value, c.Quota.Scope = "", "", throttled
 	for i := range c.Advice {
-		c.Advice[i].Quota.Command, c.Advice[i].Quota.Scope = "", throttled
+		advised := &c.Advice[i].Quota
+		advised.Command, advised.Value, advised.Scope = "", "", throttled
 	}
 }
 

@@ -131,13 +131,15 @@ func TestTopQuotaNeverLimitsAllAnonymousClients(t *testing.T) {
 		who  adminapi.ClientIdentity
 		want string
 	}{
-		{adminapi.ClientIdentity{User: "ANONYMOUS", ClientID: "-it's $x"}, `millrace quota set --user ANONYMOUS --client-id '-it'\''s $x' LIMIT`},
+		{adminapi.ClientIdentity{User: "ANONYMOUS", ClientID: "-it's $x"},
+			`millrace quota set --user ANONYMOUS --client-id '-it'\''s $x' --produce 1MB`},
 		{adminapi.ClientIdentity{User: "ANONYMOUS"}, ""},
 		{adminapi.ClientIdentity{User: "ANONYMOUS", ClientID: "a\x1b[2J"}, ""},
 		{adminapi.ClientIdentity{User: "ANONYMOUS", ClientID: "producer-", Prefix: true}, ""},
-		{adminapi.ClientIdentity{User: "CN=a b", ClientID: "producer-", Prefix: true}, "millrace quota set --user 'CN=a b' LIMIT"},
+		{adminapi.ClientIdentity{User: "CN=a b", ClientID: "producer-", Prefix: true},
+			"millrace quota set --user 'CN=a b' --produce 1MB"},
 	} {
-		if got := clientQuota(c.who, "LIMIT"); got.Command != c.want || got.Scope == "" {
+		if got := clientQuota(c.who, "produce", "1MB"); got.Command != c.want || got.Scope == "" {
 			t.Errorf("%+v: got %+v, want %q and a scope", c.who, got, c.want)
 		}
 	}

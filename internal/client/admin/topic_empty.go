@@ -26,6 +26,7 @@ type EmptiedPartition struct {
 
 const (
 	compactedReason = "its cleanup.policy is compact, and Kafka's DeleteRecords needs a policy with delete"
+	compactedHint   = "write tombstones, or first set `cleanup.policy=compact,delete`, which also turns retention on"
 	// undeletableReason explains POLICY_VIOLATION, for which DeleteRecords has no message.
 	undeletableReason = "the topic is read-only, or " + compactedReason
 )
@@ -35,21 +36,14 @@ const (
 //
 // It is no method: every package that uses a Client would then compile the generic maps of catalog.Image.
 func CheckEmptiable(ctx context.Context, k Client, image *catalog.Image, t *Topic) error {
-	refuse := func(reason, hint string) error {
-		return &Error{Kind: Rejected, Message: fmt.Sprintf("topic %s cannot be emptied: %s", t.Name, reason), Hint: hint}
+	refuse := func(reason, hint string) error { return notEmptiable(t.Name, reason, hint) }
+	if err := NeverEmptiable(image, t.Name); err != nil {
+		return err
 	}
-	stored, exists := image.Topic(t.Name)
+	stored, _ := image.Topic(t.Name)
 	switch {
-	case !exists:
-		return TopicError{Topic: t.Name, Err: kerr.UnknownTopicOrPartition}
-	case t.Internal:
-		return refuse("it is internal, and holds the state of groups or transactions", "delete a group to remove its records")
-	case t.Name == catalog.SchemasTopic: // the advice for other compacted topics would let its schemas expire
-		return refuse("it holds the Schema Registry's state", "delete a subject to remove its schemas")
-	case image.ReadOnly(stored) != "":
-		return refuse("its records are a copy", image.ReadOnly(stored))
-	case k.onlyCompacted(ctx, t.Name):
-		return refuse(compactedReason, "write tombstones, or first set `cleanup.policy=compact,delete`, which also turns retention on")
+	case k.onlyCompacted(ctx, t.Name): // by the brokers' default
+		return refuse(compactedReason, compactedHint)
 	case !config.TableEnabled(stored.Configs):
 		return nil
 	}
@@ -70,6 +64,40 @@ func CheckEmptiable(ctx context.Context, k Client, image *catalog.Image, t *Topi
 	return nil
 }
 
+func notEmptiable(topic, reason, hint string) error {
+	return &Error{Kind: Rejected, Message: fmt.Sprintf("topic %s cannot be emptied: %s", topic, reason), Hint: hint}
+}
+
+// NeverEmptiable is the part of CheckEmptiable that needs no request, for deciding whether to offer the change.
+func NeverEmptiable(image *catalog.Image, topic string) error {
+	refuse := func(reason, hint string) error { return notEmptiable(topic, reason, hint) }
+	stored, exists := image.Topic(topic)
+	switch {
+	case !exists:
+		return TopicError{Topic: topic, Err: kerr.UnknownTopicOrPartition}
+	case catalog.IsInternal(topic):
+		return refuse("it is internal, and holds the state of groups or transactions",
+			"delete a group to remove its records")
+	case topic == catalog.SchemasTopic: // the advice for other compacted topics would let its schemas expire
+		return refuse("it holds the Schema Registry's state", "delete a subject to remove its schemas")
+	case image.ReadOnly(stored) != "":
+		return refuse("its records are a copy", image.ReadOnly(stored))
+	case SetToCompactOnly(stored):
+		return refuse(compactedReason, compactedHint)
+	}
+	return nil
+}
+
+// SetToCompactOnly reports whether a topic's own cleanup.policy rules out retention and the deletion of records.
+func SetToCompactOnly(t *catalog.Topic) bool {
+	policy, _ := t.Configs.Get("cleanup.policy")
+	return compactsOnly(policy)
+}
+
+func compactsOnly(policy string) bool {
+	return strings.Contains(policy, "compact") && !strings.Contains(policy, "delete")
+}
+
 // onlyCompacted is false if the client may not see the configs. The brokers then refuse the deletion themselves.
 func (k Client) onlyCompacted(ctx context.Context, topic string) bool {
 	ctx, cancel := optionalContext(ctx)
@@ -78,7 +106,7 @@ func (k Client) onlyCompacted(ctx context.Context, topic string) bool {
 	for _, resource := range described {
 		for _, c := range resource.Configs {
 			if c.Key == "cleanup.policy" {
-				return strings.Contains(c.MaybeValue(), "compact") && !strings.Contains(c.MaybeValue(), "delete")
+				return compactsOnly(c.MaybeValue())
 			}
 		}
 	}

@@ -15,6 +15,8 @@ type Transfer struct {
 	// Total is the bytes to copy, to all new replicas together, and Left those still missing.
 	Total int64 `json:"total"`
 	Left  int64 `json:"left"`
+	// SizeUnknown is set if Total and Left omit a partition, because no broker with its records has responded.
+	SizeUnknown bool `json:"sizeUnknown,omitempty"`
 	// BytesPerSecond and SecondsLeft are 0 if no progress was observed.
 	BytesPerSecond int64 `json:"bytesPerSecond"`
 	SecondsLeft    int64 `json:"secondsLeft"`
@@ -29,7 +31,19 @@ func (t *Transfer) setRate(copied int64, period time.Duration) {
 }
 
 // Copied formats the bytes that have arrived: "1.5 MB of 3.0 MB".
-func (t Transfer) Copied() string { return human.Bytes(t.Total-t.Left) + " of " + human.Bytes(t.Total) }
+func (t Transfer) Copied() string {
+	switch {
+	case !t.SizeUnknown:
+		return human.Bytes(t.Total-t.Left) + " of " + human.Bytes(t.Total)
+	case t.Total == 0:
+		return "unknown"
+	}
+	return human.Bytes(t.Total-t.Left) + " of at least " + human.Bytes(t.Total)
+}
+
+func (t *Transfer) add(other Transfer) {
+	t.Total, t.Left, t.SizeUnknown = t.Total+other.Total, t.Left+other.Left, t.SizeUnknown || other.SizeUnknown
+}
 
 // Pace formats the rate and the remaining time, or returns dashes if they are unknown.
 func (t Transfer) Pace() (rate, timeLeft string) {
@@ -41,6 +55,9 @@ func (t Transfer) Pace() (rate, timeLeft string) {
 
 // Summary describes the progress in one line.
 func (t Transfer) Summary() string {
+	if t.SizeUnknown && t.Total == 0 {
+		return "size unknown, since no broker with the records responds"
+	}
 	if t.BytesPerSecond == 0 {
 		return t.Copied() + " copied"
 	}
@@ -70,7 +87,7 @@ func (m *Meter) Add(now time.Time, moves []Reassignment) Transfer {
 	current := map[TopicPartition]Transfer{}
 	for i := range moves {
 		current[moves[i].TopicPartition()] = moves[i].Transfer
-		all.Total, all.Left = all.Total+moves[i].Total, all.Left+moves[i].Left
+		all.add(moves[i].Transfer)
 	}
 	for p, was := range m.last {
 		is, running := current[p]
@@ -98,7 +115,7 @@ const (
 func (k Client) MeasureRates(ctx context.Context, moves []Reassignment) (all Transfer) {
 	k.MeasureProgress(ctx, moves)
 	for i := range moves {
-		all.Total, all.Left = all.Total+moves[i].Total, all.Left+moves[i].Left
+		all.add(moves[i].Transfer)
 	}
 	began, later, copied := time.Now(), slices.Clone(moves), int64(0)
 	for n := 0; n < samplesMax && copied < min(all.Left, sampleBytes); n++ {

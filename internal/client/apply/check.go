@@ -26,6 +26,9 @@ func (c *Cluster) check(ctx context.Context, p *Plan) error {
 		if one := ch.toCheck(); one != nil {
 			changes, checked = append(changes, ch), append(checked, one)
 		}
+		for _, one := range ch.initialConfigs() {
+			changes, checked = append(changes, ch), append(checked, one)
+		}
 	}
 	err := c.retry(ctx, func(ctx context.Context) error {
 		for _, one := range checked {
@@ -64,6 +67,20 @@ func (ch *Change) inherits() bool {
 	return ch.Action != Update && ch.ID.config().BrokerConfig() != "" && removal(ch.ID).Possible()
 }
 
+// initialConfigs returns the configs that a change creates a topic with.
+func (ch *Change) initialConfigs() []changecheck.Change {
+	if ch.Kind != kindTopic || ch.Key != "" || ch.Action != Create {
+		return nil
+	}
+	values := map[string]*string{}
+	for _, c := range ch.item.configs {
+		if !c.secret {
+			values[c.Key] = &c.value
+		}
+	}
+	return changecheck.NewTopicConfigs(ch.Name, values)
+}
+
 // toCheck returns nil for a change of a topic or a schema.
 func (ch *Change) toCheck() changecheck.Change {
 	it, f, removes := ch.item, ch.found, ch.Action == Delete
@@ -98,9 +115,9 @@ func (p *Plan) addFindings(ch *Change, checked changecheck.Change) {
 	if r := f.Refusal; r != nil { // only what a file declares can be refused
 		p.fail(ch.item, "%s", strings.TrimSuffix(r.Message+"; "+r.Hint, "; "))
 	}
-	ch.Lockout, ch.Widening, ch.Warnings = f.Lockout, f.Widening, f.Warnings
+	ch.Lockout, ch.Widening, ch.Warnings = f.Lockout, f.Widening, append(ch.Warnings, f.Warnings...)
 	one, isConfig := checked.(*changecheck.Config)
-	if !isConfig || removal(ch.ID) == config.Never {
+	if !isConfig || one.OfNewTopic || removal(ch.ID) == config.Never {
 		return
 	}
 	ch.DataLoss = f.DataLoss

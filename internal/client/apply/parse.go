@@ -186,6 +186,9 @@ func (r *reader) checkType(it *item, kind config.Kind, n *yaml.Node) {
 	}
 	value, err := human.ConfigValue(it.Key, it.value)
 	if err == nil {
+		err = changecheck.CheckRange(it.Key, kind, value)
+	}
+	if err == nil {
 		value, err = (&config.Key{Name: it.Key, Kind: kind}).Canonical(value)
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"millrace/internal/client/admin"
 	"millrace/internal/format/schema"
 	"millrace/internal/format/serde"
 )
@@ -70,6 +71,8 @@ type Match struct {
 	Hidden    Hidden          `json:"hidden,omitempty"`
 	// Hit is where the record has one of the query's Highlights, or nil.
 	Hit *Hit `json:"hit,omitempty"`
+	// Letter is set for a dead letter.
+	Letter *admin.Letter `json:"deadLetter,omitempty"`
 
 	// after counts the records that its window had before it, in the direction of the search.
 	after Counts
@@ -206,6 +209,7 @@ func (s *Search) newMatch(ctx context.Context, r Record) Match {
 		Timestamp: serde.Timestamp{Time: r.Timestamp.UTC()},
 		Key:       Decode(ctx, s.decoder, r.Record, serde.Key, s.Formats.Key, keyPreview),
 		Value:     Decode(ctx, s.decoder, r.Record, serde.Value, s.Formats.Value, valuePreview)}
+	m.Letter = admin.LetterOf(r.Record)
 	if len(s.Highlights) > 0 {
 		m.Hit = s.findHit(ctx, r.Record, &m)
 	}

@@ -7,8 +7,8 @@
 //
 // Kafka can only read forward. A search therefore works in rounds: it reads a window of each partition, and merges the matches by
 // timestamp. For "newest first" the windows move backward. They start at the size of one page and grow to a round of about 32 MiB.
-// Each partition's records are reported in offset order. Without a key or filter the merge waits for every partition; with one,
-// matches are reported after each round. Only a shortened copy of a match is kept.
+// Each partition's records are reported in offset order. A match is reported once every other partition has been
+// searched as far as its time, or has a later match waiting. Only a shortened copy of a match is kept.
 //
 // Every [Update] has a [Cursor] that continues after the records reported so far, without gaps or repeats. The server keeps no
 // state between requests. [Search.Follow] repeats a search for the newest records on what was appended since the last one, so it

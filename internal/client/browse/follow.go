@@ -22,7 +22,7 @@ func (s *Search) Follow(ctx context.Context, b Budget, report func(Update) error
 		if err != nil {
 			return err
 		}
-		s.scans, s.unlisted = nil, nil
+		s.scans, s.unlisted, s.awaited = nil, nil, nil
 		for _, p := range s.partitions() {
 			end, ok := ends[p]
 			if !ok {
@@ -54,7 +54,7 @@ func (s *Search) Follow(ctx context.Context, b Budget, report func(Update) error
 			positions[p] = max(positions[p], end)
 		}
 		slices.SortStableFunc(matches, func(a, b Match) int { return b.Timestamp.Compare(a.Timestamp.Time) })
-		u.Matches, u.Remaining, u.Cursor = matches, 0, s.totals
+		u.Matches, u.Remaining, u.Waiting, u.Cursor = matches, 0, false, s.totals
 		u.Cursor.Positions = maps.Clone(positions)
 		if err := report(u); err != nil {
 			return err

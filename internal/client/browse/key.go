@@ -19,6 +19,8 @@ func (m *matcher) testKey(r *kgo.Record) (verdict, error) {
 	switch chosen := serde.Format(q.Formats.Key); {
 	case q.Key == nil, r.Key != nil && bytes.Equal(r.Key, q.Key):
 		return verdict{matched: true}, nil
+	case m.hexKey != nil && bytes.Equal(r.Key, m.hexKey) && (q.Formats.Key == Hex || !readable(r.Key)):
+		return verdict{matched: true}, nil
 	case chosen == serde.UUID && r.Key != nil: // it has two forms
 		decoded, err := chosen.Decode(r, serde.Key)
 		return verdict{matched: err == nil && bytes.Equal(decoded.Text(), q.Key)}, nil

@@ -33,6 +33,8 @@ type matcher struct {
 	// wantedKey is the query's key if that is JSON, and scratch a buffer for the key and the phrase.
 	wantedKey *document.Document
 	scratch   [2][]byte
+	// hexKey has the bytes of the query's key if that can be their hex.
+	hexKey []byte
 	// encodedKeys has the results of encodeKey, and encodedKeyBytes their size.
 	encodedKeys     map[keySchema][]byte
 	encodedKeyBytes int
@@ -45,6 +47,9 @@ func newMatcher(ctx context.Context, d *serde.Decoder, q *Query) *matcher {
 	m.shown = &m.reader
 	if wanted := (&document.Document{Indexed: true}); q.Key != nil && wanted.Parse(q.Key) == nil {
 		m.wantedKey = wanted
+	}
+	if data, err := ParseHex(string(q.Key)); err == nil && len(data) > 0 && !q.ExactKey {
+		m.hexKey = data
 	}
 	return m
 }

@@ -26,12 +26,16 @@ type scan struct {
 	queue []Match
 	// failures counts the fetches that have failed in a row.
 	failures int
+	// reached is the timestamp of the record at which the search has stopped, or zero before the first.
+	reached time.Time
 
 	// The current window reaches from "from" to "to", and has been read up to next. width is the size that it was planned with.
 	from, next, to, width int64
 	// found and scanned are the window's matches and its number of records. ahead counts those that precede "from".
 	found          []Match
 	scanned, ahead Counts
+	// edge becomes reached when the window closes.
+	edge time.Time
 }
 
 const (
@@ -50,9 +54,12 @@ func (c *scan) hungry() bool { return len(c.queue) == 0 && c.low < c.high && c.f
 // recordBytes estimates the size of a record.
 func (s *Search) recordBytes() int64 { return (s.bytes+256)/(s.records+1) + 16 }
 
-// round reads the next window of each partition that has no match waiting.
+// round reads the next window of the partitions that a match waits for, or else of each that has no match waiting.
 func (s *Search) round(ctx context.Context, wanted int, byteLimit int64) error {
-	scans := slices.DeleteFunc(slices.Clone(s.scans), func(c *scan) bool { return !c.hungry() })
+	scans := s.awaited
+	if len(scans) == 0 {
+		scans = slices.DeleteFunc(slices.Clone(s.scans), func(c *scan) bool { return !c.hungry() })
+	}
 	if len(scans) == 0 {
 		return nil
 	}
@@ -95,7 +102,7 @@ func (s *Search) closeWindow(c *scan) {
 	default:
 		return
 	}
-	c.queue = c.found
+	c.queue, c.reached = c.found, c.edge
 	s.totals.Counts = s.totals.plus(c.scanned)
 	s.totals.Covered += before - (c.high - c.low)
 }
@@ -195,6 +202,9 @@ func (s *Search) examine(ctx context.Context, c *scan, f fetched, keep int) (o o
 		if err != nil {
 			return o
 		}
+		if !s.backward() || c.scanned.Scanned == 0 {
+			c.edge = r.Timestamp
+		}
 		c.next, c.scanned = r.Offset+1, before.plus(matcher.tally.Counts)
 		if !matched {
 			continue
@@ -205,6 +215,7 @@ func (s *Search) examine(ctx context.Context, c *scan, f fetched, keep int) (o o
 		case !s.backward() && len(c.found) == keep:
 			c.to = c.next
 		case len(c.found) > keep:
+			c.edge = c.found[0].Timestamp.Time
 			c.from, c.ahead, c.found = c.found[0].Offset+1, c.found[0].after.plus(oneRecord), c.found[1:]
 		}
 	}

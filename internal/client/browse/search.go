@@ -91,6 +91,8 @@ type Update struct {
 	Cursor  Cursor
 	// Remaining is the number of offsets left to search.
 	Remaining int64
+	// Waiting is set if a match is withheld, since another partition may still have one that comes before it.
+	Waiting bool
 	// Unavailable lists the partitions that could not be read.
 	Unavailable []int32
 	// Replaced means that Follow continues in a new topic, which has the name of the one in the query's Cursor.
@@ -133,6 +135,8 @@ type Search struct {
 	// unlisted are the partitions whose offsets are unknown.
 	unlisted []int32
 	replaced bool
+	// awaited are the scans that must go on before the next match can be reported.
+	awaited []*scan
 	// heldBack is the result of HeldBack.
 	heldBack map[int32]int64
 
@@ -268,7 +272,11 @@ func (s *Search) Run(ctx context.Context, b Budget, report func(Update) error) e
 		} else if err != nil && limited.Err() == nil {
 			return err
 		}
-		matches := s.merge(wanted)
+		spent := limited.Err() != nil || s.bytes >= byteLimit
+		matches, err := s.merge(ctx, wanted, spent)
+		if err != nil {
+			return err
+		}
 		u := s.Progress()
 		u.Matches, wanted = matches, wanted-len(matches)
 		switch {
@@ -276,7 +284,7 @@ func (s *Search) Run(ctx context.Context, b Budget, report func(Update) error) e
 			u.State = Complete
 		case wanted == 0:
 			u.State = Full
-		case limited.Err() != nil || s.bytes >= byteLimit:
+		case spent:
 			u.State = Spent
 		}
 		if err := report(u); err != nil || u.State != Running {
@@ -285,35 +293,12 @@ func (s *Search) Run(ctx context.Context, b Budget, report func(Update) error) e
 	}
 }
 
-// merge takes up to n matches from the scans, by timestamp.
-func (s *Search) merge(n int) (matches []Match) {
-	for len(matches) < n {
-		var best *scan
-		for _, c := range s.scans {
-			switch {
-			case c.hungry() && !s.Selective(): // its next record may come first
-				return matches
-			case len(c.queue) == 0:
-			case best == nil, s.backward() && c.queue[0].Timestamp.After(best.queue[0].Timestamp.Time),
-				!s.backward() && c.queue[0].Timestamp.Before(best.queue[0].Timestamp.Time):
-				best = c
-			}
-		}
-		if best == nil {
-			break
-		}
-		matches, best.queue = append(matches, best.queue[0]), best.queue[1:]
-		s.totals.Matched++
-	}
-	return matches
-}
-
 func (s *Search) backward() bool { return s.Start == Newest || s.Start == End }
 
 // Progress returns the current position, without matches.
 func (s *Search) Progress() Update {
 	u := Update{State: Running, Cursor: s.totals, Unavailable: slices.Clone(s.unlisted), Reasons: s.reasons}
-	u.Replaced, u.Cursor.Positions = s.replaced, map[int32]int64{}
+	u.Replaced, u.Waiting, u.Cursor.Positions = s.replaced, len(s.awaited) > 0, map[int32]int64{}
 	for _, p := range s.unlisted {
 		if at, ok := s.totals.Positions[p]; ok {
 			u.Cursor.Positions[p] = at

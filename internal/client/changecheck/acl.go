@@ -144,6 +144,7 @@ func (a *ACL) checkNew(settings *adminapi.AccessSettings) {
 			"leave it out to deny only the topic; to deny it too, add an ACL for the resource "+resource)
 	}
 	a.checkOperation()
+	a.checkNames()
 	if warning := NoGroupsWarning(settings); warning != "" && strings.HasPrefix(e.Principal, access.GroupPrefix) {
 		// A grant that matches no client does no harm, and may precede the brokers' restart.
 		tolerated := a.Imported || e.Allow || settings == nil
@@ -152,6 +153,26 @@ func (a *ACL) checkNew(settings *adminapi.AccessSettings) {
 	if !e.Allow && slices.Contains(settings.Rules().SuperUsers, e.Principal) {
 		a.warn("%s is listed in super.users, so no DENY applies to it", human.Printable(e.Principal))
 	}
+}
+
+// checkNames doubts the names that are valid, but unlikely to match.
+func (a *ACL) checkNames() {
+	e := &a.Entry
+	name := e.Name
+	if access.IsSubject(e.Resource, name) {
+		name = strings.TrimPrefix(name, access.SubjectPrefix)
+	}
+	if why := oddName(name); why != "" && namesPossibleTopic(e) {
+		a.doubt("the ACL for %s named %q may never match: %s", kindOf(e).noun, name, why)
+	}
+	if group, isGroup := strings.CutPrefix(e.Principal, access.GroupPrefix); isGroup && isList(group) {
+		a.doubt("%q is one group's name and no list, so this applies to none of its parts", group)
+	}
+}
+
+// Unmatchable reports whether an ACL names a principal or a topic that cannot exist, and is therefore refused.
+func Unmatchable(e *access.Entry) bool {
+	return principalProblem(e.Principal) != "" || !namesPossibleTopic(e)
 }
 
 // namesPossibleTopic is false for an ACL with a name or prefix that no topic can have.

@@ -53,8 +53,27 @@ func kindOf(e *access.Entry) resourceKind {
 
 // deniesNothing reports whether an ACL denies an operation that is never checked on its kind of resource. A grant of
 // such an operation can still imply DESCRIBE.
-func deniesNothing(e *access.Entry) bool {
-	return !e.Allow && e.Operation != access.All && !slices.Contains(kindOf(e).checked, e.Operation)
+func deniesNothing(e *access.Entry) bool { return !e.Allow && !isChecked(e) }
+
+func isChecked(e *access.Entry) bool {
+	return e.Operation == access.All || slices.Contains(kindOf(e).checked, e.Operation)
+}
+
+// NeverChecked says why an ACL's operation decides no request on its kind of resource, or returns "".
+func NeverChecked(e *access.Entry) string {
+	if isChecked(e) {
+		return ""
+	}
+	k := kindOf(e)
+	return fmt.Sprintf("%v is never checked on %s; %s", e.Operation, k.noun, k.operations())
+}
+
+func (k resourceKind) operations() string {
+	var names []string
+	for _, to := range k.checked {
+		names = append(names, to.String())
+	}
+	return fmt.Sprintf("the operations on %s are %s", k.noun, strings.Join(names, ", "))
 }
 
 // meant returns the checked operation that stands for an unchecked one, or else ALL.
@@ -76,18 +95,19 @@ func (k resourceKind) meant(to access.Operation) access.Operation {
 	return access.All
 }
 
-// checkOperation refuses a DENY that would seem to protect a resource, and would not.
+// checkOperation refuses a DENY that would seem to protect a resource, and would not. It doubts such a grant, unless
+// that is READ where it stands for the DESCRIBE that it implies.
 func (a *ACL) checkOperation() {
 	e := &a.Entry
+	k := kindOf(e)
+	meansDescribe := e.Operation == access.Read && k.reading == access.Describe
+	if e.Allow && !isChecked(e) && !meansDescribe && !a.Imported {
+		a.doubt("the grant does not allow what it says, because %s", NeverChecked(e))
+	}
 	if !deniesNothing(e) {
 		return
 	}
-	k := kindOf(e)
-	var names []string
-	for _, to := range k.checked {
-		names = append(names, to.String())
-	}
 	message := fmt.Sprintf("the DENY of %q would never match, because %v is never checked on %s; deny %v instead",
 		e.Principal, e.Operation, k.noun, k.meant(e.Operation))
-	a.refuse(a.Imported, message, fmt.Sprintf("the operations on %s are %s", k.noun, strings.Join(names, ", ")))
+	a.refuse(a.Imported, message, k.operations())
 }

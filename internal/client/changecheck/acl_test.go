@@ -32,7 +32,7 @@ func acls(t testing.TB, list string) (all []access.Entry) {
 
 // checkerOf returns a checker that needs no cluster.
 func checkerOf(current []access.Entry, settings adminapi.AccessSettings, who ...string) *Checker {
-	return &Checker{Snapshot: &Snapshot{ACLs: current}, hasInfo: true,
+	return &Checker{Snapshot: &Snapshot{ACLs: current}, hasInfo: true, users: &knownUsers{},
 		info: &adminapi.AccessInfo{Client: &access.Who{Principals: who, Host: "10.0.0.1"}, Settings: &settings}}
 }
 
@@ -174,5 +174,37 @@ func BenchmarkCheckRemovals(b *testing.B) {
 			}
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*n), "ns/ACL")
 		})
+	}
+}
+
+func TestDoubts(t *testing.T) {
+	deny := func(user string) Change {
+		return &ACL{Entry: access.Entry{Principal: "User:" + user, Host: access.Anywhere, Resource: access.Topic,
+			Pattern: access.Literal, Name: "orders", Operation: access.Read}}
+	}
+	retention := func(ms string) Change { return NewTopicConfigs("a", map[string]*string{"retention.ms": &ms})[0] }
+	created := &User{Name: "carol", New: true, Password: "x", Mechanisms: Mechanisms}
+	for name, c := range map[string]struct {
+		changes  []Change
+		complete bool
+		want     int
+	}{
+		"a known user":               {[]Change{deny("bob")}, true, 0},
+		"a missing user, twice":      {[]Change{deny("carol"), deny("carol")}, true, 1},
+		"a user of the same file":    {[]Change{deny("carol"), created}, true, 0},
+		"a user with a token":        {[]Change{deny("carol")}, false, 0},
+		"another case beside tokens": {[]Change{deny("Bob")}, false, 1},
+		"a certificate's name":       {[]Change{deny("CN=a,O=b")}, false, 0},
+		"days as milliseconds":       {[]Change{retention("30")}, true, 1},
+		"30 days in seconds":         {[]Change{retention("2592000")}, true, 1},
+		"usual times": {[]Change{retention("1000"), retention("18000"), retention("604800000"), retention("-1")},
+			true, 0},
+	} {
+		checker := checkerOf(nil, adminapi.AccessSettings{}, "User:admin")
+		checker.users = &knownUsers{[]string{"bob"}, c.complete}
+		warnings, err := checker.Approve(t.Context(), Consent{}, c.changes...)
+		if err != nil || len(warnings) != c.want || len(Doubts(c.changes)) != c.want {
+			t.Errorf("%s: got %q, %v, want %d doubts", name, warnings, err, c.want)
+		}
 	}
 }

@@ -23,6 +23,8 @@ type Findings struct {
 	// Lockout, Widening and DataLoss describe the risks of the package comment, or are empty.
 	Lockout, Widening, DataLoss string
 	Warnings                    []string
+	// Doubts are those of Warnings that make a mistake likely. A front end that can ask does so before the change.
+	Doubts []string
 }
 
 // Found implements Change.
@@ -30,6 +32,23 @@ func (f *Findings) Found() *Findings { return f }
 
 func (f *Findings) warn(format string, args ...any) {
 	f.Warnings = append(f.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (f *Findings) doubt(format string, args ...any) {
+	f.warn(format, args...)
+	f.Doubts = append(f.Doubts, f.Warnings[len(f.Warnings)-1])
+}
+
+// Doubts returns the doubts about checked changes, each once.
+func Doubts(changes []Change) (all []string) {
+	for _, ch := range changes {
+		for _, doubt := range ch.Found().Doubts {
+			if !slices.Contains(all, doubt) {
+				all = append(all, doubt)
+			}
+		}
+	}
+	return shortened(all)
 }
 
 // refuse records a mistake. An import must reproduce what another cluster has, so it only gets a warning.

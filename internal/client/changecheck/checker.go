@@ -37,6 +37,7 @@ type Checker struct {
 	hasACLs bool
 	// aclError is why the ACLs cannot be listed.
 	aclError error
+	users    *knownUsers
 }
 
 // Snapshot is the state with which a front end has compared its input. It has all that the changes concern.
@@ -57,6 +58,7 @@ func (c *Checker) Check(ctx context.Context, changes ...Change) error {
 	if err := c.checkQuotas(ctx, ofType[*Quota](changes)); err != nil {
 		return err
 	}
+	c.checkNamedUsers(ctx, changes)
 	return c.checkConfigs(ctx, ofType[*Config](changes))
 }
 

@@ -60,6 +60,8 @@ type Config struct {
 	Secret bool
 	// AllowUnknown admits a broker config that is not known, as for a plugin.
 	AllowUnknown bool
+	// OfNewTopic marks a config that a topic is created with, so that only its value is checked.
+	OfNewTopic bool
 	// Resolve asks for the Transitions of any config, as for showing the default that it returns to.
 	Resolve bool
 	// Transitions are set by the check if the config is one that can remove records, and Loss is the first that does.
@@ -73,6 +75,9 @@ type Config struct {
 }
 
 func (ch *Config) String() string {
+	if ch.ID.Kind == KindBroker && ch.ID.Name == AllBrokers {
+		return "changing " + ch.ID.Key + " of all brokers"
+	}
 	return fmt.Sprintf("changing %s of %s %s", ch.ID.Key, ch.ID.Kind, ch.ID.Name)
 }
 
@@ -92,6 +97,10 @@ func ConfigChanges(r admin.ConfigResource, changes []admin.ConfigChange) (all []
 }
 
 func (c *Checker) checkConfigs(ctx context.Context, changes []*Config) error {
+	for _, ch := range changes {
+		ch.checkNumber()
+	}
+	changes = slices.DeleteFunc(changes, func(ch *Config) bool { return ch.OfNewTopic })
 	changes = slices.DeleteFunc(changes, func(ch *Config) bool {
 		return !ch.Resolve && !ch.ID.Removal().Possible() && !ch.limitsConnections() && ch.nameProblem() == nil
 	})
@@ -106,7 +115,7 @@ func (c *Checker) checkConfigs(ctx context.Context, changes []*Config) error {
 		return err
 	}
 	for _, ch := range changes {
-		if ch.ID.Kind == KindBroker {
+		if ch.ID.Kind == KindBroker || ch.ID.Key == cleanupPolicy {
 			v.planned[ch.ID] = ch
 		}
 	}
@@ -150,6 +159,18 @@ func CheckBrokerConfigName(name string) error {
 	return nil
 }
 
+const cleanupPolicy = "cleanup.policy"
+
+// ignoresRetention reports whether a config is a limit of retention in a topic that is only compacted, and stays so.
+func (v *configView) ignoresRetention(id ConfigID) bool {
+	if id.Kind != KindTopic || (id.Key != "retention.ms" && id.Key != "retention.bytes") {
+		return false
+	}
+	id.Key = cleanupPolicy
+	policy, isSet := v.override(id)
+	return isSet && v.planned[id] == nil && strings.TrimSpace(policy) == "compact"
+}
+
 func (v *configView) markDataLoss(ch *Config) {
 	removes := ch.ID.Removal()
 	// Backups and deleted topics have records even if no topic exists.
@@ -160,6 +181,12 @@ func (v *configView) markDataLoss(ch *Config) {
 		return
 	}
 	ch.Transitions = v.transitions(ch)
+	if v.ignoresRetention(ch.ID) {
+		if !ch.deletes() {
+			ch.warn("%s has no effect on topic %s while its cleanup.policy lacks delete", ch.ID.Key, ch.ID.Name)
+		}
+		return
+	}
 	i := slices.IndexFunc(ch.Transitions, func(t Transition) bool { return removes.By(t.Before, t.After) })
 	if i < 0 {
 		return

@@ -60,4 +60,10 @@ func (c *Checker) measureLoss(ctx context.Context, changes []*Config) {
 	}
 	first.Extent, first.ExtentRecords = c.Admin.DescribeRetentionLoss(ctx, scope, after)
 	first.DataLoss += "; " + first.Extent
+	for _, ch := range changes {
+		if ch.Loss != nil && ch.retentionConfig() == "retention.bytes" {
+			ch.warn("retention.bytes removes only the segments without which a partition still has that size, so it " +
+				"frees nothing in a partition with one segment; a lower retention.ms or deleting the records does")
+		}
+	}
 }

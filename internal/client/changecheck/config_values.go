@@ -2,11 +2,11 @@ package changecheck
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"millrace/internal/client/admin"
 	"millrace/node/config"
 )
 
@@ -30,7 +30,7 @@ type Transition struct{ Before, After string }
 // configView computes effective values.
 type configView struct {
 	Configs
-	// planned has the changes of broker configs.
+	// planned has the changes of broker configs, and of topics' cleanup policies.
 	planned map[ConfigID]*Config
 }
 
@@ -154,15 +154,6 @@ func (v *configView) effective(broker, key string, planned map[ConfigID]*Config)
 	return ch.appliedTo(v.effective(broker, key, nil))
 }
 
-// coarserUnits are the broker configs that apply while the one in milliseconds is unset, in their order of precedence.
-var coarserUnits = []struct {
-	of, name string
-	ms       int64
-}{
-	{"log.retention.ms", "log.retention.minutes", 60_000}, {"log.retention.ms", "log.retention.hours", 3_600_000},
-	{"log.roll.ms", "log.roll.hours", 3_600_000}, {"log.roll.jitter.ms", "log.roll.jitter.hours", 3_600_000},
-}
-
 // below returns the value that a config takes from the sources below the given one.
 func (v *configView) below(id ConfigID, source kmsg.ConfigSource) string {
 	described, key := v.Described(id), id.Definition()
@@ -180,27 +171,17 @@ func (v *configView) below(id ConfigID, source kmsg.ConfigSource) string {
 	}
 	for _, synonym := range described.ConfigSynonyms {
 		if synonym.Value != nil && !skipped(synonym.Source) {
-			return inMilliseconds(synonym.Name, *synonym.Value)
+			return admin.InMilliseconds(synonym.Name, *synonym.Value)
 		}
 	}
-	for _, unit := range coarserUnits {
-		coarser := v.Described(ConfigID{id.Kind, id.Name, unit.name})
-		if unit.of == id.Key && coarser != nil && coarser.Value != nil {
-			return inMilliseconds(unit.name, *coarser.Value)
+	for _, unit := range admin.CoarserUnits {
+		coarser := v.Described(ConfigID{id.Kind, id.Name, unit.Name})
+		if unit.Of == id.Key && coarser != nil && coarser.Value != nil {
+			return admin.InMilliseconds(unit.Name, *coarser.Value)
 		}
 	}
 	if key != nil && id.Kind != KindBroker && len(key.BrokerNames()) == 0 {
 		return key.Default
 	}
 	return config.UnknownValue
-}
-
-func inMilliseconds(name, value string) string {
-	n, err := strconv.ParseInt(value, 10, 32)
-	for _, unit := range coarserUnits {
-		if unit.name == name && err == nil && n > 0 {
-			return strconv.FormatInt(n*unit.ms, 10)
-		}
-	}
-	return value
 }

@@ -9,6 +9,7 @@
 //	lockout    it can take away the caller's own access, and needs consent
 //	widening   it removes an ACL and thereby grants access, and needs consent
 //	data loss  it can remove records; the front end asks in its own way
+//	doubt      it can match no client, or its value seems to be in another unit; a form asks first (decision 161)
 //	warning    it may not do what was meant
 //
 // [Checker.Approve] turns the findings into an error and a list of warnings.

@@ -52,3 +52,17 @@ func spellingProblem(name string) string {
 	}
 	return ""
 }
+
+// isList reports whether a name looks like several. Those from certificates and LDAP have commas too, and also "=".
+func isList(name string) bool { return strings.ContainsAny(name, ",;") && !strings.Contains(name, "=") }
+
+// oddName returns why a name that clients choose freely is unlikely to be that of any, or "".
+func oddName(name string) string {
+	switch {
+	case name == "":
+		return ""
+	case isList(name):
+		return "it is one name, and no list"
+	}
+	return spellingProblem(name)
+}

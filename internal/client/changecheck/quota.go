@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -22,6 +23,8 @@ type Quota struct {
 	Remove bool
 	// Imported marks a limit that copies an export.
 	Imported bool
+	// Listed marks an entity that was chosen among those with quotas, so that its names are not doubted again.
+	Listed bool
 }
 
 func (q *Quota) String() string {
@@ -56,6 +59,7 @@ func (c *Checker) checkQuotas(ctx context.Context, changes []*Quota) error {
 	for _, q := range changes {
 		if !q.Remove {
 			q.checkEntity()
+			q.checkLimit()
 		}
 		if q.Remove || q.Value < rateFloors[q.Key] {
 			candidates = append(candidates, q)
@@ -93,12 +97,43 @@ func (q *Quota) checkEntity() {
 		if part.Name == nil {
 			continue
 		}
+		if part.Type == "client-id" && !q.Listed {
+			q.checkClientID(*part.Name)
+		}
 		if why := entityProblem(part.Type, *part.Name); why != "" {
 			q.refuse(q.Imported, fmt.Sprintf("the quota of %s %q would never match: %s", part.Type, *part.Name, why),
 				"give one exact name, or set the default for each "+part.Type+"; groups have no quotas")
 		}
 	}
 }
+
+func (q *Quota) checkClientID(id string) {
+	why := oddName(id)
+	if strings.Contains(id, "*") && id != access.Anything {
+		why = "a client ID is compared exactly, and is no pattern"
+	}
+	if why != "" {
+		q.doubt("the quota of client ID %q may never match: %s", id, why)
+	}
+}
+
+// checkLimit refuses a limit that the entity cannot have, and doubts one that lacks its unit.
+func (q *Quota) checkLimit() {
+	kind, known := admin.QuotaKindOf(q.Key)
+	if !known || len(q.Entity) == 0 {
+		return
+	}
+	if why := kind.Misfit(q.Entity[0].Type); why != "" {
+		q.refuse(false, why, "")
+	}
+	if doubt := admin.TinySize("the "+kind.Name+" quota", q.Value, "/s"); doubt != "" && kind.InBytes() {
+		q.doubt("%s; %s", doubt, ThrottleOutlasts)
+	}
+}
+
+// ThrottleOutlasts says what the removal of a quota does not end.
+const ThrottleOutlasts = "a client that was throttled may wait up to ten minutes even after the quota is removed, " +
+	"unless it is restarted"
 
 func entityProblem(kind, name string) string {
 	_, isAddress := access.Address(name)

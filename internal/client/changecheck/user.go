@@ -17,6 +17,10 @@ import (
 // Mechanisms are those for which the cluster can store a password.
 var Mechanisms = []string{config.ScramSHA256, config.ScramSHA512}
 
+// ConnectionsOutlast says what the deletion of a user does not end.
+const ConnectionsOutlast = "a deleted user's open Kafka connections keep their access until they close, or " +
+	"connections.max.reauth.ms ends them; to stop them at once, remove the user's ACLs or add a DENY"
+
 // User creates a user, sets its password, or deletes it.
 type User struct {
 	Findings
@@ -64,6 +68,8 @@ func (c *Checker) checkUsers(ctx context.Context, changes []*User) error {
 	for _, u := range changes {
 		if !u.Delete {
 			u.checkCredentials(info.Settings)
+		} else if info.Settings != nil && len(info.Settings.Mechanisms) > 0 {
+			u.warn("%s", ConnectionsOutlast)
 		}
 		if "User:"+u.Name == c.Caller.Principal && !u.New {
 			if err := c.checkOwnUser(ctx, u, info.Settings); err != nil {

@@ -280,6 +280,7 @@ func (c *compiler) call(x ast.Expr) term {
 	if f == nil {
 		return c.fail(x, "undeclared reference to '%s'", name)
 	}
+	c.readTimes(name, operands, args)
 	result := f.resultFor(args, call.IsMemberFunction())
 	if result == nil {
 		var names []string

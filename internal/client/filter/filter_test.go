@@ -119,7 +119,8 @@ func TestBadFilters(t *testing.T) {
 	for text, want := range map[string]string{
 		"value.a >": "at character 10", "vlaue == 1": "undeclared reference", "offset + 1": "true or false",
 		"key": "names a variable", `keyText.matches("(")`: "missing closing", `partition == "1"`: "(int, string)",
-		`timestamp > "2026"`: "cannot be applied", `value.lower() == ""`: "undeclared", `size() == 1`: "cannot be applied",
+		`timestamp > 2026`: "cannot be applied", `value.lower() == ""`: "undeclared",
+		`size() == 1`:                   "cannot be applied",
 		`timestamp > timestamp("soon")`: "soon", `offset.a == 1`: "field selection", `has(value)`: "needs a field",
 		`value.all(1, true)`: "simple name", `value.all(a, 1)`: "true or false",
 		strings.Repeat("[", 500) + "true" + strings.Repeat("]", 500):       "recursion",

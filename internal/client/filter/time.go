@@ -2,8 +2,11 @@ package filter
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
 
 	"millrace/internal/base/human"
@@ -104,4 +107,47 @@ func (e *Evaluator) partialTime(field, other value) error {
 		return nil
 	}
 	return fmt.Errorf("%q is only the beginning of a time like the field's %q: use startsWith", s, q.shown)
+}
+
+var comparisons = []string{
+	operators.Less, operators.LessEquals, operators.Greater, operators.GreaterEquals,
+	operators.Equals, operators.NotEquals,
+}
+
+// readTimes replaces a literal string that is compared with a timestamp or a duration by what it spells, as alignTime
+// does beside a field, whose type is known only for each record.
+func (c *compiler) readTimes(operator string, operands []ast.Expr, args []term) {
+	if len(args) != 2 || !slices.Contains(comparisons, operator) {
+		return
+	}
+	for i := range args {
+		text, isString := args[i].constant.(types.String)
+		switch other := args[1-i].typ.Kind(); {
+		case !isString:
+		case other == types.TimestampKind:
+			isEquality := operator == operators.Equals || operator == operators.NotEquals
+			args[i] = c.timeLiteral(operands[i], string(text), isEquality)
+		case other == types.DurationKind:
+			if d, err := human.ParseDuration(string(text)); err == nil {
+				args[i] = constant(types.Duration{Duration: d}, types.DurationType)
+			}
+		}
+	}
+}
+
+// timeLiteral reads an absolute time. A year, a month or a day stands for its beginning, which is equal to too little.
+func (c *compiler) timeLiteral(at ast.Expr, text string, isEquality bool) term {
+	if len(text) <= len(time.DateOnly) {
+		if t, err := time.Parse(time.DateOnly[:len(text)], text); err == nil && len(text) >= len("2006") {
+			if isEquality {
+				return c.fail(at, "%q is only the beginning of a time: compare with >= and <", text)
+			}
+			return constant(types.Timestamp{Time: t}, types.TimestampType)
+		}
+	}
+	t, ok := human.ParseAbsoluteTime(text)
+	if !ok {
+		return c.fail(at, "%.64q is not a time such as \"2026-01-31 14:00\"", text)
+	}
+	return constant(types.Timestamp{Time: t}, types.TimestampType)
 }

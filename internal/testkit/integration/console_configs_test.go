@@ -95,7 +95,7 @@ func TestBrokerConfigsCanBeEdited(t *testing.T) {
 	c.Topic("orders", 1)
 	preview := k.Form(all+"/log.retention.ms").Submit("value", "30").Want(200, "30 ms", "Type log.retention.ms")
 	preview.Form().Submit().Want(422)
-	awaitConfig(t, k, all, "log.retention.ms", "(none) default")
+	awaitConfig(t, k, all, "log.retention.ms", "604800000 from log.retention.hours")
 
 	c.Stop(1)
 	k.Get(second).Want(200, "Broker 2 is down", ">9000<")

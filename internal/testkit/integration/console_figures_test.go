@@ -136,7 +136,7 @@ func TestNewGroupBehindAnOpenTransaction(t *testing.T) {
 	c.Kafka(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	const command = "<code>millrace transaction abort checkout-tx-1</code>."
 	k := c.Admin()
-	awaitPage(t, k, "groups/billing", command).Want(200, "blocked at offset 0 of 1", "Behind an open transaction")
+	awaitPage(t, k, "groups/billing", command).Want(200, "blocked at offset 0 of 1", "May wait for an open transaction")
 	awaitPage(t, k, "brokers/transactions", command)
 	k.Get("/ui/groups/billing/members").Want(200, ">127.0.0.1<")
 

@@ -44,6 +44,7 @@ const (
 	schemaState  = `schemas?json&deleted=on&q=NAME "versions":\d+|"deleted":true|"compatibility":"\w+"`
 	newSchema    = `new-schema subject=NAME&type=AVRO&register=on&schema=`
 	undeleteLink = `deleted-topics/[\w-]+/undelete`
+	purgeLink    = `deleted-topics/[\w-]+/purge`
 	backoff      = "brokers/all/configs/log.cleaner.backoff.ms"
 	passwords    = "password=NAME-secret&repeat=NAME-secret"
 )
@@ -78,6 +79,9 @@ func formCases() map[string]formCase {
 		"deleted-topics/{id}/undelete": {create: []string{"kept", "topics/NAME/delete confirm=NAME"},
 			replace: []string{"undelete", "topics/NAME/delete confirm=NAME"}, link: undeleteLink,
 			state: "deleted-topics?q=NAME " + undeleteLink, done: "200 []", refusal: "Deleted at"},
+		"deleted-topics/{id}/purge": {create: []string{"kept", "topics/NAME/delete confirm=NAME"},
+			replace: []string{"undelete", "topics/NAME/delete confirm=NAME"}, link: purgeLink, fields: "confirm=NAME",
+			state: "deleted-topics?q=NAME " + purgeLink, done: "200 []", refusal: "Deleted at"},
 		"brokers/{broker}/configs/{config}": {create: []string{backoff + " apply=on&value=10s"},
 			replace: []string{backoff + " apply=on&value=30s"}, path: backoff, fields: "value=20s", preview: true,
 			state: `brokers/1/configs?json&q=log.cleaner.backoff "value":"\d+"`, done: `"20000"`,
@@ -102,12 +106,13 @@ func formCases() map[string]formCase {
 			state: userState, done: "404", refusal: "Version of the password"},
 		"account/password": {create: user, replace: newUser, own: true, fields: "current=NAME-secret&" + passwords,
 			state: userState, done: "200", refusal: "Version of the password"},
-		"new-acl": {replace: []string{"no-acls"}, fields: acl, state: `acls?user=NAME acl=\w+`, done: "acl="},
+		"new-acl": {create: user, replace: []string{"no-acls"}, fields: acl,
+			state: `acls?user=NAME acl=\w+`, done: "acl="},
 		"acls/delete": {create: []string{"new-acl " + acl}, link: `acls/delete\?acl=\w+`, fields: "confirm=NAME",
 			replace: []string{"no-acls", "new-acl " + acl + "&host=10.0.0.1"},
 			state:   `acls?user=NAME acl=\w+`, done: "200 []", refusal: "does not exist"},
-		"new-quota": {replace: newQuota, fields: "user=NAME&produce=2MB", state: quotaState, done: ":2000000",
-			refusal: "already 5 MB/s"},
+		"new-quota": {create: user, replace: newQuota, fields: "user=NAME&produce=2MB", state: quotaState,
+			done: ":2000000", refusal: "already 5 MB/s"},
 		"quotas/edit": {create: quota, replace: newQuota, path: "quotas/edit?user=NAME", fields: "produce=2MB",
 			state: quotaState, done: ":2000000", refusal: "5 MB/s"},
 		"quotas/remove": {create: quota, replace: newQuota, path: "quotas/remove?user=NAME", fields: "confirm=NAME",

@@ -59,8 +59,9 @@ func TestManageACLs(t *testing.T) {
 	shows(t, k, "acls?resource=orders-eu&q=read", "1–2 of 2")
 	shows(t, k, "acls?user=eve", "No ACLs match")
 	k.Get("/ui/acls?resource=queue:a").Want(422, "unknown resource type")
-	shows(t, k, "acls/explain?user=bob&operation=consume&resource=orders-eu", "Allowed without a consumer group.",
-		"bob may READ topics with prefix orders-")
+	shows(t, k, "acls/explain?user=bob&operation=consume&resource=orders-eu", "It is denied from 10.0.0.7.")
+	shows(t, k, "acls/explain?user=bob&operation=consume&resource=orders-eu&host=10.0.0.8",
+		"Allowed without a consumer group.", "bob may READ topics with prefix orders-")
 	lacks(t, k.Get("/ui/acls/explain?user=bob&operation=read&resource=orders-eu&host=10.0.0.7").Want(200, "Denied."), "Create the missing")
 	shows(t, k, "acls/explain?user=eve&operation=read&resource=a&member-of=eng", `name="member-of"`, "no user has groups")
 	shows(t, k, "acls/explain?user=Group:*&operation=read&resource=a", "is no wildcard")
@@ -80,7 +81,7 @@ func TestQuotas(t *testing.T) {
 	for form, text := range map[string]string{
 		"produce=1MB": "Choose a user", "user=a": "at least one limit", "user=a&produce=fast": "not a positive number",
 		"user=a&each-user=on&produce=1MB": "not both", "user=a&each-ip=on&connections=10": "cannot be combined",
-		"each-ip=on&produce=1MB": "producer_byte_rate",
+		"each-ip=on&produce=1MB": "and none on produce",
 	} {
 		post(k, "/ui/new-quota", form).Want(422, text)
 	}
@@ -128,7 +129,9 @@ func notice(k webtest.Client, r webtest.Response) webtest.Response {
 }
 
 func TestCreatedACLsAreCountedAndWarnedOf(t *testing.T) {
-	k := webtest.Start(t, webtest.Options{Secured: true}).Admin()
+	c := webtest.Start(t, webtest.Options{Secured: true})
+	c.User("bob")
+	k := c.Admin()
 	create := func(fields string) webtest.Response {
 		return notice(k, post(k, "/ui/new-acl", "permission=allow&resource=orders&"+fields))
 	}
@@ -154,7 +157,7 @@ func TestExplainFollowsTheBroker(t *testing.T) {
 	if _, err := c.Kadm().CreateACLs(t.Context(), denial.ResourcePatternType(kadm.ACLPatternLiteral)); err != nil {
 		t.Fatal(err)
 	}
-	explain("user=bob&operation=read&resource=orders").Want(200, "Allowed.")
+	explain("user=bob&operation=read&resource=orders").Want(200, "It is denied for members of Group:eng.")
 	explain("user=bob&operation=read&resource=orders&unknown-groups=on").Want(200, "Denied.", "groups are unknown")
 	explain("user=bob&operation=read&resource=orders&host=10.0.0.0/8").Want(422, "not one IP address")
 }

@@ -58,7 +58,7 @@ func TestEmptyTopic(t *testing.T) {
 	c.Topic("state", 1, "cleanup.policy", "compact")
 	lacks(t, k.Get("/ui/topics/state/empty").Want(422, "cleanup.policy is compact"), "Type state")
 	c.Allow("alice", kmsg.ACLOperationDelete, kmsg.ACLResourceTypeTopic, "state") // she cannot see the policy
-	post(alice, "/ui/topics/state/empty", "confirm=state").Want(503, "0 of 1 partition", "cleanup.policy is compact")
+	post(alice, "/ui/topics/state/empty", "confirm=state").Want(422, "cleanup.policy is compact")
 
 	c.Topic("clicks", 1, "table.enable", "true")
 	open := c.Kafka(kgo.TransactionalID("open"), kgo.DefaultProduceTopic("clicks")) // the table cannot take an open transaction

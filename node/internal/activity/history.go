@@ -1,6 +1,7 @@
 package activity
 
 import (
+	"cmp"
 	"time"
 
 	"millrace/internal/api/adminapi"
@@ -41,6 +42,8 @@ type history struct {
 	samples []*storedSample
 	// faults has the time of the first sample that saw each current fault.
 	faults map[string]int64
+	// shardFaults has the same for each shard.
+	shardFaults map[shardFault]int64
 	// lag is the newest measurement that was recorded, or nil.
 	lag *groups.LagReport
 }
@@ -127,13 +130,9 @@ func (s *Service) write(store func()) {
 func (s *Service) record(lag *groups.LagReport) {
 	s.write(func() {
 		old, now := s.history.Load(), s.broker.Host.Clock.Wall().UnixMilli()
-		next := &history{faults: map[string]int64{}, lag: old.newestLag(lag)}
-		for _, fault := range s.faults() {
-			next.faults[fault] = old.faults[fault]
-			if old.faults[fault] == 0 {
-				next.faults[fault] = now
-			}
-		}
+		next := &history{lag: old.newestLag(lag)}
+		faults, ofShards := s.faults()
+		next.faults, next.shardFaults = firstSeen(faults, old.faults, now), firstSeen(ofShards, old.shardFaults, now)
 		next.samples = thin(old.samples, now)
 		if n := len(next.samples); n == 0 || now-next.samples[n-1].At >= finestInterval.Milliseconds() {
 			next.samples = append(next.samples, s.sample(now, next.lag))
@@ -180,8 +179,34 @@ func (s *Service) sample(now int64, lag *groups.LagReport) *storedSample {
 	return out
 }
 
+// shardFault is a kind of problem of one shard.
+type shardFault struct {
+	kind  string
+	shard uint64
+	// inSync is set for health.UnderMinISR, whose threshold differs by topic: it began with the last change of this.
+	inSync int
+}
+
+// firstSeen returns since when each of the current faults has been seen.
+func firstSeen[K comparable](current []K, before map[K]int64, now int64) map[K]int64 {
+	since := map[K]int64{}
+	for _, fault := range current {
+		since[fault] = cmp.Or(before[fault], now)
+	}
+	return since
+}
+
+// spread returns adminapi.ActivityReport.Spread.
+func (h *history) spread() map[string]int64 {
+	latest := map[string]int64{}
+	for fault, since := range h.shardFaults {
+		latest[fault.kind] = max(latest[fault.kind], since)
+	}
+	return latest
+}
+
 // faults names what is wrong now, by the kinds of health problems.
-func (s *Service) faults() (found []string) {
+func (s *Service) faults() (found []string, ofShards []shardFault) {
 	set := s.broker.Store
 	image := set.Catalog()
 	for _, b := range image.Brokers.All {
@@ -206,9 +231,12 @@ func (s *Service) faults() (found []string) {
 		case shard.Partitions == 0:
 		case !r.Led:
 			found = append(found, health.Offline.Name)
+			ofShards = append(ofShards, shardFault{kind: health.Offline.Name, shard: shard.ID})
 		case len(r.InSync) < r.Members:
 			found = append(found, health.UnderReplicated.Name)
+			ofShards = append(ofShards, shardFault{kind: health.UnderReplicated.Name, shard: shard.ID},
+				shardFault{health.UnderMinISR.Name, shard.ID, len(r.InSync)})
 		}
 	}
-	return found
+	return found, ofShards
 }

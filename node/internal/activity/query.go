@@ -35,7 +35,7 @@ func (s *Service) report(c *core.Request, q *Query) (*Report, error) {
 		case q.Group != nil:
 			r.Samples = s.groupSamples(c, h, lag, *q.Group)
 		case cluster:
-			r.Faults = h.faults
+			r.Faults, r.Spread = h.faults, h.spread()
 			for _, sample := range h.samples {
 				r.Samples = append(r.Samples, sample.Sample)
 			}

@@ -193,6 +193,7 @@ func (k *Connection) add(now host.Instant, counts *adminapi.ClientCounts, found 
 		}
 		slot := r.advance(period)
 		r.add(slot, counts)
+		r.noteThrottle(counts)
 		for i := range k.topics {
 			r.addTopic(slot, k.topics[i].Topic, &k.topics[i].RecordCounts)
 		}

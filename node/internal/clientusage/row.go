@@ -3,6 +3,7 @@ package clientusage
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"millrace/internal/api/adminapi"
 	"millrace/node/host"
@@ -38,6 +39,8 @@ type usage struct {
 	// omittedUntil is the first period in which no evicted topic would have counts.
 	omittedUntil int64
 	symptoms     []symptomUsage
+	// waitsUntil is the period in which the client's last throttle time ends.
+	waitsUntil int64
 }
 
 type topicUsage struct {
@@ -83,6 +86,24 @@ func (u *usage) expire(period int64) {
 }
 
 func (u *usage) active() bool { return u.period < u.activeUntil }
+
+// maxWait is the longest throttle time that a client is told.
+const maxWait = 10 * time.Minute
+
+// noteThrottle records for how long a request's client waits. A client that transfers records again has stopped that.
+func (u *usage) noteThrottle(request *adminapi.ClientCounts) {
+	if request.Throttled > 0 || request.Produces+request.Fetches > 0 {
+		u.waitsUntil = u.period + int64(min(time.Duration(request.ThrottleNanos), maxWait)/periodLength)
+	}
+}
+
+// remainingWait returns what is left of a connected client's throttle time, in whole periods.
+func (u *usage) remainingWait() time.Duration {
+	if u.connections == 0 {
+		return 0
+	}
+	return time.Duration(max(u.waitsUntil-u.period, 0)) * periodLength
+}
 
 func (u *usage) add(slot int, c *adminapi.ClientCounts) {
 	u.counts[slot].Add(c)
@@ -148,6 +169,7 @@ func (u *usage) absorb(other *usage) {
 // report sums the slots. The topics are sorted, the busiest first.
 func (u *usage) report(identity adminapi.ClientIdentity) adminapi.ClientUsage {
 	r := adminapi.ClientUsage{ClientIdentity: identity, Connections: u.connections, TopicsOmitted: u.period < u.omittedUntil}
+	r.WaitSeconds = int64(u.remainingWait() / time.Second)
 	for slot := range slots {
 		r.ClientCounts.Add(&u.counts[slot])
 	}

@@ -59,14 +59,15 @@ func merge(into, evicted *usage) {
 	into.absorb(evicted)
 }
 
-// Report returns the clients that were active in the last 10 to 15 seconds: those of one user, or with "" all.
+// Report returns the clients that were active in the last 10 to 15 seconds, or that wait out a throttle time: those of
+// one user, or with "" all.
 func (t *Table) Report(now host.Instant, user string) *adminapi.ClientsReport {
 	period := t.period(now)
 	first := t.started.Add(time.Duration(max(period-slots+1, 0)) * periodLength)
 	report := &adminapi.ClientsReport{Seconds: max(now.Sub(first).Seconds(), 1), Clients: []adminapi.ClientUsage{}}
 	collect := func(r *row) {
 		r.advance(period)
-		if r.active() {
+		if r.active() || r.remainingWait() > 0 {
 			report.Clients = append(report.Clients, r.report(r.identity))
 		}
 	}

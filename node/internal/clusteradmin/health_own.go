@@ -28,6 +28,10 @@ func (s *Service) ownProblems(image *catalog.Image) (all []Problem) {
 		inodes := health.Inodes{Dir: v.Dir, Total: v.Inodes, Free: v.FreeInodes, Pending: v.PendingFiles, Full: v.InodesFull}
 		all = append(all, health.OfInodes(id, inodes)...)
 	}
+	if limit := s.broker.MaxMessageBytes(image, &catalog.Topic{}); limit < smallestBatch {
+		message := fmt.Sprintf("broker %d refuses every record, since its message.max.bytes is %d", id, limit)
+		all = append(all, health.RecordLimit.Problem(health.OnBroker(id), message))
+	}
 	if n := set.Readiness().Retired; n > 0 {
 		all = append(all, health.ReplicaRetired.Problem(health.OnBroker(id), fmt.Sprintf("broker %d has lost the log of %d of its shards", id, n)))
 	}
@@ -195,3 +199,6 @@ func (s *Service) lostPartitions(image *catalog.Image) []Problem {
 	p.Partitions, p.Examples = len(names), names[:min(len(names), health.MaxExamples)]
 	return []Problem{p}
 }
+
+// smallestBatch is the size of a batch with one empty record.
+const smallestBatch = 68

@@ -1,6 +1,7 @@
 package security
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -24,6 +25,7 @@ func (s *Service) accessInfo(c *core.Request, q *adminapi.AccessQuery) (*adminap
 	b := s.broker
 	settings := &adminapi.AccessSettings{
 		ReadsGroups: config.ReadsGroups(b.Config.Properties), Connections: b.Server.Numbers.Connections.Load(),
+		OtherUsers: otherUsers(&b.Config),
 	}
 	if b.Rules != nil {
 		settings.SuperUsers, settings.AllowsEveryone = b.Rules.SuperUsers, b.Rules.Lenient
@@ -41,4 +43,21 @@ func (s *Service) accessInfo(c *core.Request, q *adminapi.AccessQuery) (*adminap
 		c.Blocked(func() { *info.SubjectExists, err = s.hasSubject(q.Subject, subjectTimeout) })
 	}
 	return info, err
+}
+
+// otherUsers returns whom a broker's listeners and console admit without a stored password.
+func otherUsers(c *core.Config) *adminapi.OtherUsers {
+	users := &adminapi.OtherUsers{Any: c.Properties[config.SSOClientID] != ""}
+	for _, l := range c.Listeners {
+		switch {
+		case l.Protocol.Login():
+			users.Any = users.Any || slices.Contains(l.SASL.Mechanisms, "OAUTHBEARER")
+			users.Names = slices.AppendSeq(users.Names, maps.Keys(l.SASL.Users))
+		case l.Protocol.TLS():
+			users.Any = true
+		}
+	}
+	slices.Sort(users.Names)
+	users.Names = slices.Compact(users.Names)
+	return users
 }

@@ -43,7 +43,8 @@ func explainCommand(s *cli.Session) *cobra.Command {
 		},
 	}
 	requestFlags(c, &o)
-	c.Flags().StringVar(&o.Host, "host", access.Anywhere, "client address; ACLs for specific hosts apply only if this is set")
+	c.Flags().StringVar(&o.Host, "host", access.Anywhere,
+		"client address; without it, the answer names the addresses for which it differs")
 	c.Flags().StringArrayVar(&groups, "member-of", nil, "a `GROUP` that the user's token names; repeat it for each group")
 	c.Flags().BoolVar(&unknownGroups, "unknown-groups", false, "the user has a token that lacks a groups claim")
 	return c
@@ -52,6 +53,12 @@ func explainCommand(s *cli.Session) *cobra.Command {
 func printExplanation(s *cli.Session, e *aclexplain.Explanation) error {
 	for _, a := range e.Rights {
 		cli.Printf(s.Out, "%s\n  %s\n", a.Sentence, a.Reason)
+	}
+	if scope := e.Scope(); scope != "" {
+		cli.Printf(s.Out, "warning: %s; name the client with --host or --member-of\n", scope)
+	}
+	if e.NeverChecked != "" {
+		cli.Printf(s.Out, "warning: no request needs this: %s\n", e.NeverChecked)
 	}
 	if e.WithoutGroup != "" {
 		cli.Printf(s.Out, "warning: %s; give it with --group\n", e.WithoutGroup)

@@ -83,7 +83,10 @@ func inputs() []input {
 		aclInput("allow", "NAME", "consume", "pay-*", false, noWarning),
 		aclInput("deny", "NAME", "consume", "pay-salaries", false, noWarning),
 		aclInput("deny", "*", "write", "NAME", false, noWarning),
-		aclInput("deny", "CN=NAME,O=A B", "all", "cluster", false, noWarning),
+		aclInput("deny", "CN=NAME,O=A B", "all", "cluster", false, "there is no user"),
+		aclInput("deny", "Ops", "read", "NAME", false, "names are compared exactly"),
+		aclInput("deny", "NAME,ops", "read", "orders", false, "no list"),
+		aclInput("deny", "NAME", "read", "group:g ", false, "ends with a space"),
 		aclInput("allow", "Group:NAME", "read", "orders", false, "no user has groups"),
 		aclInput("deny", "Group:NAME", "read", "orders", true, "no user has groups"),
 		aclInput("deny", webtest.Admin, "read", "NAME", false, "no DENY applies"),
@@ -114,6 +117,8 @@ func inputs() []input {
 		quotaInput("user", "NAME", "1Gbit/s", false, noWarning),
 		quotaInput("user", "NAME", "1KB", false, noWarning),
 		quotaInput("client-id", "user:NAME", "1MB", false, noWarning),
+		quotaInput("client-id", "NAME-*", "1MB", false, "is no pattern"),
+		quotaInput("user", "NAME", "10", false, "is only 10 B/s"),
 		quotaInput("user", "NAME", "100Mb/s", true, "bits or bytes"),
 		quotaInput("user", "group:eng", "1MB", true, never),
 		quotaInput("user", "Group:eng", "1MB", true, never),
@@ -132,6 +137,8 @@ func inputs() []input {
 		userInput("NAME", "lines", true, "single non-empty line"),
 
 		configInput("retention.ms", "30d", false, "!can remove records"),
+		configInput("max.message.bytes", "10", false, "is only 10 B"),
+		configInput("max.message.bytes", "5GB", true, "cannot exceed 2147483647"),
 		configInput("retention.ms", "soon", true, "soon"),
 		configInput("cleanup.policy", "never", true, "Invalid value never"),
 	}
@@ -160,12 +167,15 @@ func startFrontEnds(t *testing.T, properties map[string]string) *frontEnds {
 	return e
 }
 
-// named replaces NAME, and creates the topic that a change of configs needs.
+// named replaces NAME, and creates the topic that a change of configs needs, or the user of an ACL or a quota.
 func (e *frontEnds) named(text string) string {
 	e.names++
 	name := fmt.Sprint("name", e.names)
 	if strings.Contains(text, "config") {
 		e.cluster.Topic(name, 1)
+	}
+	if strings.Contains(text, "acl") || strings.Contains(text, "quota") {
+		e.cluster.User(name)
 	}
 	return strings.NewReplacer("NAME", name, "DIR", e.dir).Replace(text)
 }
@@ -201,7 +211,16 @@ func TestFrontEndsAgree(t *testing.T) {
 		check("apply", r.code != ok, r.out+r.err)
 	}
 	e.run("acl list").want(ok, "!group:eng", "!user:bob", "!group:app", "!transactional-id:tx")
-	e.run("quota list").want(ok, "!eng", "!shop", "!*", "!ops")
+	e.run("quota list").want(ok, "!eng", "!shop", "! *", "!ops")
+}
+
+func TestFrontEndsDoubtTheConfigsOfANewTopic(t *testing.T) {
+	t.Parallel()
+	e := startFrontEnds(t, nil)
+	const doubt = "retention.ms=30 is only 30ms"
+	e.run("topic create a -c retention.ms=30").want(ok, doubt)
+	e.wantPost("new-topic name=b&configs=retention.ms%3D30", false, doubt)
+	e.apply("a", "topics: {c: {configs: {retention.ms: 30}}}").want(ok, doubt)
 }
 
 func TestFrontEndsNameDataLoss(t *testing.T) {

@@ -45,11 +45,16 @@ func (s *Session) Checker(ctx context.Context, k admin.Client) *changecheck.Chec
 // PrintWarned is [Session.Print] for a result with the warnings of its check. They go to standard error, or with --json
 // into the field "warnings".
 func (s *Session) PrintWarned(result map[string]any, warnings []string, text func() error) error {
+	s.Warn(result, warnings)
+	return s.Print(result, text)
+}
+
+// Warn prints warnings, and adds them to a result that is yet to be printed.
+func (s *Session) Warn(result map[string]any, warnings []string) {
 	for _, warning := range warnings {
 		s.Note("warning: %s", warning)
 	}
 	if len(warnings) > 0 {
 		result["warnings"] = warnings
 	}
-	return s.Print(result, text)
 }

@@ -81,7 +81,10 @@ func printFindings(s *cli.Session, findings []admin.Finding) {
 		} else {
 			cli.Printf(s.Out, "%s\n", f.Message)
 		}
-		if !f.Since.IsZero() {
+		if !f.SomeSince.IsZero() {
+			s.Note("  since: %s; for some partitions, %s", human.Ago(f.Since.UnixMilli()),
+				human.Ago(f.SomeSince.UnixMilli()))
+		} else if !f.Since.IsZero() {
 			s.Note("  since: %s", human.Ago(f.Since.UnixMilli()))
 		}
 		s.Explain(f.Why, f.Action)

@@ -94,7 +94,7 @@ func printGroupHead(s *cli.Session, g *admin.Group) {
 	}
 	printMissedRecords(s, g)
 	if len(g.Uncommitted) > 0 {
-		cli.Printf(s.Out, "no committed offset in %s\n", human.Partitions(g.Uncommitted))
+		cli.Printf(s.Out, "no committed offset in %s, so the lag there is unknown\n", human.Partitions(g.Uncommitted))
 	}
 	if len(g.Rebalances) > 0 {
 		last := g.Rebalances[0]

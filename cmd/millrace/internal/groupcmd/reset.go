@@ -3,6 +3,7 @@ package groupcmd
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -17,7 +18,9 @@ func resetCommand(s *cli.Session) *cobra.Command {
 		Use:        "reset-offsets GROUP",
 		SuggestFor: []string{"reset", "seek"},
 		Short:      "Reset a group's committed offsets; a dry run without --execute",
-		Long: "Reset a group's committed offsets, for the partitions given by --topic or for all that have a committed offset. Without " +
+		Long: "Reset a group's committed offsets, for the partitions given by --topic, or for all of its topics. " +
+			"With --all-topics, a reset to a time or to the start covers every partition; other targets leave out " +
+			"those without a committed offset, and name them. Without " +
 			"--execute the command only shows the new offsets. The group must have no active members, because they would ignore and " +
 			"overwrite the reset. An out-of-range offset is clamped to the start or end of the partition.\n\n" +
 			"For a share group it sets the start offsets, and discards all acknowledgements, delivery counts and waiting dead letters in " +
@@ -111,11 +114,14 @@ func printReset(s *cli.Session, o *resetOptions, plan []admin.OffsetReset, activ
 	} else {
 		w := s.Table("TOPIC", "PARTITION", "START", "END", "CURRENT", "NEW", "")
 		for _, r := range plan {
-			note := ""
-			if r.Clamped {
-				note = "clamped to the partition's range"
+			var notes []string
+			if r.Current < 0 {
+				notes = append(notes, "no committed offset")
 			}
-			w.Row(r.Topic, r.Partition, r.Start, r.End, human.NumberOrDash(r.Current), r.New, note)
+			if r.Clamped {
+				notes = append(notes, "clamped to the partition's range")
+			}
+			w.Row(r.Topic, r.Partition, r.Start, r.End, human.NumberOrDash(r.Current), r.New, strings.Join(notes, "; "))
 		}
 		if err := w.Flush(); err != nil {
 			return err

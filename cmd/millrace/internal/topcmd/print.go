@@ -127,6 +127,8 @@ func cells(c *admin.TopClient) []string {
 	throttle, connections := "-", fmt.Sprint(c.Connections)
 	if c.Throttled > 0 {
 		throttle = fmt.Sprintf("%.0f ms", c.ThrottleMs)
+	} else if c.WaitSeconds > 0 {
+		throttle = fmt.Sprintf("%d s left", c.WaitSeconds)
 	}
 	if c.Connects >= 0.5 {
 		connections += " +" + rate(c.Connects) + "/s"

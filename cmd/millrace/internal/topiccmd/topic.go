@@ -12,6 +12,7 @@ import (
 	"millrace/internal/api/adminapi"
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 )
 
 // Command returns `millrace topic`.
@@ -56,8 +57,17 @@ func createCommand(s *cli.Session) *cobra.Command {
 				}
 			}
 			return s.Do(c.Context(), func(ctx context.Context, k admin.Client) error {
+				checker, changes := changecheck.Checker{Admin: k}, changecheck.NewTopicConfigs(names[0], values)
+				warnings, err := checker.Approve(ctx, changecheck.Consent{}, changes...)
+				if err != nil {
+					return err
+				}
 				created, err := k.CreateTopics(ctx, names, partitions, replication, values, ifNotExists)
-				return cli.PrintResults(s, map[string]any{"topics": created}, created, err, func(t admin.CreatedTopic) {
+				result := map[string]any{"topics": created}
+				if len(created) > 0 {
+					s.Warn(result, warnings)
+				}
+				return cli.PrintResults(s, result, created, err, func(t admin.CreatedTopic) {
 					if t.Existed {
 						cli.Printf(s.Out, "topic %s already exists\n", t.Name)
 					} else {

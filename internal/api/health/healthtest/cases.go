@@ -23,7 +23,7 @@ var commandLineKinds = []*health.Kind{
 	health.TableGap, health.TablePaused, health.UpgradeUnfinished, health.CopySetAside, health.ReassignmentStalled,
 	health.MirrorForwarding, health.MirrorGroupSplit, health.MirrorForwardingSlow, health.MirrorGroupStalled,
 	health.MirrorOffsetsContested, health.MirrorOffsetsVanished, health.MirrorLateReaders, health.ApplyFailed,
-	health.UnknownPartitions, health.UndeclaredCredential,
+	health.RecordLimit, health.UnknownPartitions, health.UndeclaredCredential,
 }
 
 // Run runs a subtest for each case, and fails for each kind of the harness that has none.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -243,8 +244,32 @@ func memberships(list string) (groups []string) {
 type accessAnswer struct {
 	Form        *form                   `json:"form"`
 	Explanation *aclexplain.Explanation `json:"explanation,omitempty"`
-	// Grant is the address of the form that would allow what was asked.
-	Grant string `json:"-"`
+	// Remedies lead to the forms that would allow what was asked.
+	Remedies []anchor `json:"-"`
+}
+
+// accessRemedies returns the link that creates the missing ACLs, and one to each DENY that decides.
+func (q *request) accessRemedies(e *aclexplain.Explanation) (links []anchor) {
+	mayChange := q.mayOnCluster(access.Alter)
+	if e.Grant != "" && mayChange {
+		query := maps.Clone(q.query)
+		query.Set("operation", e.Grant)
+		links = append(links, anchor{Label: "Create the missing ACLs", URL: link("new-acl") + "?" + query.Encode()})
+	}
+	for _, r := range e.Rights {
+		for _, denial := range r.Denials {
+			resource := admin.ACLs([]access.Entry{denial})[0].Argument
+			what := " the DENY of " + denial.Operation.String() + " on " + resource
+			to := anchor{Label: "Show" + what, URL: withQuery(link("acls"), "user", denial.Principal)}
+			if mayChange {
+				to = anchor{"Delete" + what, link("acls", "delete") + "?acl=" + aclID(denial), "danger"}
+			}
+			if !slices.Contains(links, to) {
+				links = append(links, to)
+			}
+		}
+	}
+	return links
 }
 
 // allSchemas is the aclexplain.SchemaReader of the console.
@@ -262,7 +287,7 @@ func explainAccess(q *request, k admin.Client) (*page, error) {
 		return noAuthorizer(tab)
 	}
 	f := &form{Fields: accessFields()}
-	f.Field("host").Hint = "ACLs for specific hosts apply only if this is set."
+	f.Field("host").Hint = "Without it, the answer names the addresses for which it differs."
 	f.Fields = append(f.Fields, &field{Name: "member-of", Label: "Member of", Placeholder: "Optional",
 		Hint: "The groups that the user's token names, separated by semicolons."},
 		&field{Name: "unknown-groups", Label: "The user has a token that lacks a groups claim", Type: "checkbox"})
@@ -280,10 +305,8 @@ func explainAccess(q *request, k admin.Client) (*page, error) {
 			f.succeeded(err)
 		}
 	}
-	// A further ACL does not help against one that denies, and may be needless if the answer is unknown.
-	denies := func(r aclexplain.Decision) bool { return r.Unknown || (!r.Allowed && r.Entry != nil) }
-	if e := d.Explanation; e != nil && !e.Allowed && !slices.ContainsFunc(e.Rights, denies) && q.mayOnCluster(access.Alter) {
-		d.Grant = link("new-acl") + "?" + q.query.Encode()
+	if d.Explanation != nil {
+		d.Remedies = q.accessRemedies(d.Explanation)
 	}
 	p := securityPage(tab, "acl-explain", d)
 	p.Status = f.status()

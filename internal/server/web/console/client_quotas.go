@@ -1,6 +1,8 @@
 package console
 
 import (
+	"net/url"
+
 	"millrace/internal/client/admin"
 	"millrace/node"
 	"millrace/node/access"
@@ -13,21 +15,39 @@ type clientDetails struct {
 	// SeesQuotas is false if the user's ACLs hide Limits.
 	SeesQuotas bool
 	Limits     []clientLimit
-	// NewQuota is the address of the form for a quota of its own, if the user may set one.
-	NewQuota string
+	mayChange  bool
+}
+
+// Remedies returns the link to the form that carries out a piece of advice, if the user may. That is the form of the
+// existing quota if the entity has such a limit already.
+func (d clientDetails) Remedies(advice admin.QuotaAdvice) []anchor {
+	if !d.mayChange || advice.Entity == nil {
+		return nil
+	}
+	entity, label := entityQuery(admin.Quota{Entity: advice.Entity}), "Set a quota for this client"
+	if advice.Limit == "connections" {
+		label = "Limit the connections of its address"
+	}
+	for _, l := range d.Limits {
+		if l.kind == advice.Limit && l.Entity == admin.QuotaEntityName(advice.Entity) {
+			return []anchor{{Label: "Change this quota", URL: l.Edit}}
+		}
+	}
+	to := link("new-quota") + "?" + entity
+	if advice.Value != "" {
+		to += "&" + url.Values{advice.Limit: {advice.Value}}.Encode()
+	}
+	return []anchor{{Label: label, URL: to}}
 }
 
 // clientLimit is one limit of a quota. Edit is the address of its form, if the user may change it.
-type clientLimit struct{ Label, Value, Entity, Edit string }
+type clientLimit struct{ kind, Label, Value, Entity, Edit string }
 
 // detailsOf finds a client's limits as the broker does when it applies them.
 func (q *request) detailsOf(c admin.TopClient) clientDetails {
 	d := clientDetails{TopClient: c}
 	d.SeesQuotas = q.user.Allowed(access.DescribeConfigs, access.Cluster, access.ClusterName)
-	mayChange := q.mayOnCluster(access.AlterConfigs)
-	if mayChange && c.Quota.Entity != nil {
-		d.NewQuota = link("new-quota") + "?" + entityQuery(admin.Quota{Entity: c.Quota.Entity})
-	}
+	d.mayChange = q.mayOnCluster(access.AlterConfigs)
 	if !d.SeesQuotas {
 		return d
 	}
@@ -42,9 +62,9 @@ func (q *request) detailsOf(c admin.TopClient) clientDetails {
 			continue
 		}
 		entity := entityOf(limit.Entity)
-		row := clientLimit{Label: quotaLabel(shown), Value: shown.Format(limit.Rate)}
+		row := clientLimit{kind: shown.Name, Label: quotaLabel(shown), Value: shown.Format(limit.Rate)}
 		row.Entity = admin.QuotaEntityName(entity)
-		if mayChange {
+		if d.mayChange {
 			row.Edit = link("quotas", "edit") + "?" + entityQuery(admin.Quota{Entity: entity})
 		}
 		d.Limits = append(d.Limits, row)

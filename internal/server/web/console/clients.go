@@ -71,12 +71,12 @@ func listClients(q *request, k admin.Client) (*page, error) {
 	var err error
 	if d.Top, err = topClients(q, k, f); err != nil {
 		d.Problem = explain(err)
-		p.Status = d.Problem.Status
+		p.Status, p.Refresh = d.Problem.Status, q.retryAfter(d.Problem)
 		return p, nil
 	}
 	for _, c := range d.Clients {
 		switch {
-		case len(c.Advice) == 0 && f.value("client") == "":
+		case len(c.Advice) == 0 && c.WaitSeconds == 0 && f.value("client") == "":
 		case len(d.Detailed) < maxDetailedClients:
 			d.Detailed = append(d.Detailed, q.detailsOf(c))
 		default:

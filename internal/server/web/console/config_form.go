@@ -46,7 +46,7 @@ func editConfig(
 	changes := []admin.ConfigChange{change}
 	checked := changecheck.ConfigChanges(r, changes)[0].(*changecheck.Config)
 	checked.Resolve, checked.Secret = value == "", now.Sensitive
-	if !f.succeeded(k.AlterConfigs(q.ctx, r, changes, true)) || !q.approved(k, f, checked) {
+	if !q.checked(k, f, checked) || !f.succeeded(k.AlterConfigs(q.ctx, r, changes, true)) {
 		return f.show(p)
 	}
 	applied := q.previewed(f, configPreview(checked, now, q.warnings))
@@ -62,8 +62,12 @@ func configPreview(change *changecheck.Config, now admin.Config, warnings []stri
 	if change.Op == kmsg.IncrementalAlterConfigOpDelete {
 		then = defaultWords(change, now)
 	}
+	when := "The change takes effect at once."
+	if change.Extent != "" {
+		when = "Retention applies it at its next check, and frees only whole segments."
+	}
 	p := &preview{Submit: "Apply", Warnings: warnings,
-		Text:  []string{"It will be " + then + ". The change takes effect at once."},
+		Text:  []string{"It will be " + then + ". " + when},
 		Facts: []fact{{"Resulting value", strings.ReplaceAll(then, "`", "")}}}
 	if change.Loss != nil {
 		p.Confirm = change.ID.Name

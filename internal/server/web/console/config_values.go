@@ -63,6 +63,7 @@ func (q *request) withoutDynamicConfigs(k admin.Client) ([]admin.Config, error) 
 		}
 		c := unsetConfig(r, &r.Keys[i])
 		if at := slices.IndexFunc(own, func(described admin.Config) bool { return described.Name == c.Name }); at >= 0 {
+			c.Fallback = own[at].Fallback
 			for _, s := range own[at].Synonyms {
 				if s.Name == c.Name && s.Source == config.StaticSource.String() {
 					c.Value, c.Source = s.Value, s.Source

@@ -146,7 +146,9 @@ func (q *request) run(h handler) {
 	}
 	p, err := h(q)
 	if err != nil {
-		p = problemPage(q.explainOutage(err))
+		why := q.explainOutage(err)
+		p = problemPage(why)
+		p.Refresh = q.retryAfter(why)
 	}
 	if p != nil {
 		q.render(p)
@@ -161,12 +163,19 @@ func (c *console) refuse(w http.ResponseWriter, r *http.Request, status int, mes
 		w.Header().Del("WWW-Authenticate")
 	}
 	if status != http.StatusUnauthorized || q.wantsJSON() {
-		q.render(problemPage(&problem{Status: status, Message: message}))
+		why := &problem{Status: status, Message: message}
+		p := problemPage(why)
+		p.Refresh = q.retryAfter(why)
+		q.render(p)
 		return
 	}
 	w.Header().Del("WWW-Authenticate")
+	if q.posted() {
+		q.refuseSubmission()
+		return
+	}
 	to := link("login")
-	if r.Method == http.MethodGet && r.URL.Path != Root {
+	if r.URL.Path != Root {
 		to += "?next=" + url.QueryEscape(r.URL.RequestURI())
 	}
 	q.redirect(to)

@@ -39,7 +39,10 @@
 // a case for each such route.
 //
 // Changes. A change of ACLs, users, quotas or configs passes [request.approved], which shows the refusals and warnings
-// of package changecheck.
+// of package changecheck, and asks about its doubts.
+//
+// Advice (decision 161). A link that carries out advice is rendered by the template "remedies", and is offered only if
+// the change can succeed. TestAdviceLeadsToFormsThatWork follows those links.
 //
 // Read-only mode. Every route that is not GET is refused with --console=read, unless it is marked safe. So is a GET that is marked
 // as a form for a change. [request.may] decides whether to offer an action.

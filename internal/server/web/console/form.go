@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,6 +27,10 @@ type form struct {
 	Problem *problem `json:"problem,omitempty"`
 	// Consents are the checkboxes for the risks that Problem names.
 	Consents []*field `json:"consents,omitempty"`
+	// Doubts are why the submitted values are probably not what was meant.
+	Doubts []string `json:"doubts,omitempty"`
+	// Blocked means that the change is certain to fail for now, which the page explains. The form then has no button.
+	Blocked bool `json:"-"`
 	// Differences are what has changed, if that is the Problem.
 	Differences []difference `json:"differences,omitempty"`
 	// Preview is set by request.previewed.
@@ -149,12 +154,18 @@ func (f *form) Multipart() bool {
 
 func (f *form) value(name string) string { return f.Field(name).Value }
 
+// groupedDigits matches a number as pages print it.
+var groupedDigits = regexp.MustCompile(`^[+-]?\d{1,3}(,\d{3})+$`)
+
 // integer returns a field's number, or otherwise if the field is empty. It sets the field's error if the number is out of range.
 func (f *form) integer(name string, least, most, otherwise int64) int64 {
 	in := f.Field(name)
 	value := strings.TrimSpace(in.Value)
 	if value == "" && !in.Required {
 		return otherwise
+	}
+	if groupedDigits.MatchString(value) {
+		value = strings.ReplaceAll(value, ",", "")
 	}
 	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || n < least || n > most {

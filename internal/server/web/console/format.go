@@ -25,11 +25,12 @@ func functions() template.FuncMap {
 		"bytes":    func(v any) string { return known(v, byteSize) },
 		"rate":     func(v any) string { return known(v, byteRate) },
 		"duration": func(seconds any) string { return known(seconds, duration) },
+		"millis":   func(ms any) string { return known(float(ms)/1000, duration) },
 		"percent":  func(part, whole any) string { return percent(100 * float(part) / max(float(whole), 1)) },
 		"count":    func(n any, noun string) string { return count(integer(n), noun) },
 		"lag":      lagText, "behind": behind, "readers": readerCounts,
 		"ids": ids, "brokers": human.Brokers, "ago": ago, "clientLink": clientLink,
-		"hiddenBadge": hiddenBadge, "purged": purged, "awaiting": awaitingText,
+		"hiddenBadge": hiddenBadge, "replayBadge": replayBadge, "purged": purged, "awaiting": awaitingText,
 		"badge": func(label, tone string) badge { return badge{label, tone} },
 	}
 }
@@ -71,6 +72,9 @@ func sentence(s string) template.HTML {
 	}
 	return prose(s)
 }
+
+// capitalized begins a text that starts with an English word with a capital.
+func capitalized(s string) string { return strings.ToUpper(s[:min(len(s), 1)]) + s[min(len(s), 1):] }
 
 // dict builds the argument of a component from names and values.
 func dict(pairs ...any) map[string]any {

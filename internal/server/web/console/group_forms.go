@@ -42,6 +42,7 @@ func deleteGroup(q *request, k admin.Client) (*page, error) {
 	if len(g.Members) > 0 {
 		members := count(int64(len(g.Members)), "active member")
 		f.Text = append(f.Text, "The group has "+members+". Stop its consumers first.")
+		f.Blocked, f.Fields[0].Type = true, "hidden"
 	}
 	q.showOffsets(g)
 	q.shows("Topic IDs", q.topicIDs(topicsOf(g)))

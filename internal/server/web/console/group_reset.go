@@ -1,9 +1,11 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -21,7 +23,7 @@ type reset struct {
 	Members int `json:"members"`
 	// Consequence is the ResetEffect in words.
 	Consequence string `json:"-"`
-	// Shown is the beginning of Plan.
+	// Shown is a page of Plan.
 	Shown []admin.OffsetReset `json:"-"`
 }
 
@@ -31,7 +33,7 @@ func resetForm(g *admin.Group) *form {
 			{"to-earliest", "The earliest record"}, {"to-latest", "The end"}, {"to-datetime", "A time"},
 			{"to-offset", "An offset"}, {"shift-by", "The current offset plus a number"}}},
 		{Name: "value", Label: "Time, offset or number", Hint: timeHint + " A negative number goes back."},
-		{Name: "topics", Label: "Topics", Placeholder: "All with committed offsets",
+		{Name: "topics", Label: "Topics", Placeholder: "All topics of the group",
 			Hint: "Separated by spaces or commas. `orders:0,1` selects partitions."},
 	}}
 	if g.Type == "share" {
@@ -47,6 +49,9 @@ func resetOffsets(q *request, k admin.Client) (*page, error) {
 		return nil, err
 	}
 	f := resetForm(g)
+	if !q.posted() {
+		q.readQuery(f)
+	}
 	d := &reset{Form: f, Members: len(g.Members)}
 	if q.submitted(f) {
 		if plan := d.preview(q, k, resetRequest(f, g.Group)); plan != nil {
@@ -57,6 +62,7 @@ func resetOffsets(q *request, k admin.Client) (*page, error) {
 			}
 		}
 	}
+	f.Blocked = f.Preview != nil && d.Members > 0
 	p.Template, p.Data, p.Status = "group-reset", d, f.status()
 	return p, nil
 }
@@ -73,7 +79,7 @@ func (d *reset) preview(q *request, k admin.Client, o *admin.ResetRequest) []adm
 		failReset(f, err)
 		return nil
 	}
-	d.ResetEffect, d.Shown = o.Effect(d.Plan), d.Plan[:min(len(d.Plan), pageRows)]
+	d.ResetEffect, d.Shown = o.Effect(d.Plan), shownResets(d.Plan)
 	d.Consequence = d.Summary(number)
 	p := &preview{Submit: "Reset offsets", Confirm: typeable(o.Group), Facts: q.resetFacts(d.Plan),
 		Text: []string{resetTarget(o)}, Warnings: d.Notes()}
@@ -103,6 +109,16 @@ func (d *reset) preview(q *request, k admin.Client, o *admin.ResetRequest) []adm
 		plan[i].New = seen
 	}
 	return plan
+}
+
+// shownResets returns a page of a plan. Of a longer one, the partitions without a committed offset come first.
+func shownResets(plan []admin.OffsetReset) []admin.OffsetReset {
+	if len(plan) <= pageRows {
+		return plan
+	}
+	return slices.SortedStableFunc(slices.Values(plan), func(a, b admin.OffsetReset) int {
+		return cmp.Compare(min(a.Current, 0), min(b.Current, 0))
+	})[:pageRows]
 }
 
 // resetFacts returns the partitions of a plan with their committed offsets, and the IDs of their topics.

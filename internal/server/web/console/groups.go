@@ -162,16 +162,16 @@ func showLag(q *request, k admin.Client) (*page, error) {
 		blocked = k.BlockingTransactions(q.ctx, g)
 	}
 	if len(blocked) > 0 {
-		p.Badges = append(p.Badges, badge{"Behind an open transaction", "warn"})
+		p.Badges = append(p.Badges, badge{"May wait for an open transaction", "warn"})
 	}
 	records, seconds := float64(g.Lag), behind
 	if g.LagIncomplete && g.Lag == 0 {
 		records, seconds = -1, -1
 	}
-	beyond := g.BeyondEnd() // of all partitions, before they are cut to a page
+	beyond, uncounted := g.BeyondEnd(), g.Uncounted() // of all partitions, before they are cut to a page
 	type partition = admin.GroupPartition
 	var l *listing
-	g.Partitions, l = paginate(q, "partitions", g.Partitions, nil, orders[partition]{
+	g.Partitions, l = paginate(q, "partitions", g.AllPartitions(), nil, orders[partition]{
 		"lag":    func(a, b partition) int { return cmp.Compare(a.Lag, b.Lag) },
 		"behind": func(a, b partition) int { return cmp.Compare(float(a.Behind), float(b.Behind)) },
 	})
@@ -183,8 +183,9 @@ func showLag(q *request, k admin.Client) (*page, error) {
 		History *admin.History           `json:"history"`
 		List    *listing                 `json:"list"`
 		Beyond  string                   `json:"-"`
+		Omitted string                   `json:"-"`
 		Charts  []chart                  `json:"-"`
-	}{g, behind, blocked[:min(len(blocked), 3)], h, l, beyond, []chart{
+	}{g, behind, blocked[:min(len(blocked), 3)], h, l, beyond, uncounted, []chart{
 		historyChart(h, "Lag in records", compact, series{"Records, where known", endWith(h.LagRecords, records)}),
 		historyChart(h, "Lag in seconds", duration,
 			series{"Oldest unread record, where known", endWith(h.LagSeconds, seconds)}),

@@ -70,6 +70,19 @@ func (l *listing) First() int { return (l.Page-1)*pageRows + 1 }
 // Last is the number of the page's last row.
 func (l *listing) Last() int { return min(l.Page*pageRows, l.Matches) }
 
+// Range says which rows the page has, as in "1–100 of 250 topics".
+func (l *listing) Range() string {
+	rows, matching := count(int64(l.Matches), strings.TrimSuffix(l.Noun, "s")), " that match"
+	rows = number(int64(l.First())) + "–" + number(int64(l.Last())) + " of " + rows
+	switch l.Matches {
+	case l.Total:
+		return rows
+	case 1:
+		matching = " that matches"
+	}
+	return rows + matching
+}
+
 // With returns the address of the first page with one parameter changed. An empty value removes it.
 func (l *listing) With(name, value string) string {
 	query := maps.Clone(l.query)

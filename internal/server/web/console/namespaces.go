@@ -10,6 +10,7 @@ import (
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/node/access"
+	"millrace/node/catalog"
 )
 
 // shownNamespaces limits the first table, so that the topics stay within reach. The fullest are shown.
@@ -68,6 +69,12 @@ func showNamespaces(q *request, k admin.Client) (*page, error) {
 	p := &page{Template: "namespaces", Section: "Namespaces", Title: "Namespaces", Refresh: refreshSeconds, Data: data}
 	if prefix != "" {
 		p.Title, p.Crumbs = prefix, []anchor{{Label: "Namespaces", URL: link("namespaces")}}
+		p.Space = &spaceReport{Detailed: true}
+		if n, exists := q.image().Namespace(prefix); exists && q.image().BudgetOf(n) >= catalog.BudgetFilling {
+			p.Space.Namespaces = []shortage{q.shortageOf(k, n, r)}
+		}
+	} else {
+		p.Space = new(q.ownSpace(k, catalog.BudgetFull))
 	}
 	return p, nil
 }

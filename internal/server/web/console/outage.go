@@ -100,3 +100,12 @@ func (q *request) requireCoordinators() error {
 	}
 	return nil
 }
+
+// retryAfter returns the page.Refresh of a problem's page, so that it recovers by itself. A change or a download is
+// never repeated.
+func (q *request) retryAfter(p *problem) int {
+	if p.Status != http.StatusServiceUnavailable || q.posted() || q.stream {
+		return 0
+	}
+	return refreshSeconds
+}

@@ -11,6 +11,7 @@ import (
 	"millrace/internal/client/admin"
 	"millrace/node"
 	"millrace/node/access"
+	"millrace/node/catalog"
 )
 
 type overview struct {
@@ -55,6 +56,7 @@ func showOverview(q *request, k admin.Client) (*page, error) {
 	})
 	d.Lagging = d.Lagging[:min(len(d.Lagging), laggingGroups)]
 	p := &page{Template: "overview", Data: d, Section: "Overview", Title: "Overview", Refresh: refreshSeconds}
+	p.Space = new(q.ownSpace(k, catalog.BudgetFilling))
 	if !q.seesCluster() {
 		return p, nil
 	}
@@ -122,7 +124,7 @@ func (q *request) findingLinks(f admin.Finding) (links []anchor) {
 			links = append(links, to)
 		}
 	}
-	if f.Subject.Group != "" {
+	if f.Subject.Group != "" && q.sees(access.Group, f.Subject.Group) {
 		add("Group "+f.Subject.Group, "groups", f.Subject.Group)
 	}
 	if f.Subject.Transaction != "" {
@@ -133,6 +135,9 @@ func (q *request) findingLinks(f admin.Finding) (links []anchor) {
 	}
 	if f.Subject.Namespace != "" {
 		add("Namespaces", "namespaces")
+	}
+	if f.Kind == health.RecordLimit.Name && q.mayOnCluster(access.AlterConfigs) {
+		add("message.max.bytes of all brokers", "brokers", allBrokers, "configs", "message.max.bytes")
 	}
 	topics := []string{f.Subject.Topic}
 	for _, example := range f.Examples {

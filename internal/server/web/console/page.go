@@ -36,6 +36,9 @@ type page struct {
 	// Tab is the label of the current tab.
 	Tab string
 
+	// Space, if not nil, is shown above the content. JSON has it as "space", unless it is empty.
+	Space *spaceReport
+
 	// Refresh is the number of seconds after which the script reloads the elements that have an id and data-live. 0 means never.
 	Refresh int
 	// Assets are further scripts and style sheets, by their names in assets/.
@@ -61,6 +64,8 @@ type frame struct {
 	Broker   int32
 	Version  string
 	ReadOnly bool
+	// Posted means that the page is the response to a form.
+	Posted bool
 	// Notice and Warning are about the change that has led to the page.
 	Notice, Warning string
 	// At is when the request arrived. The page's data is no older.
@@ -72,7 +77,7 @@ func (q *request) render(p *page) {
 	var err error
 	contentType := "text/html; charset=utf-8"
 	if q.wantsJSON() {
-		contentType, err = "application/json", json.NewEncoder(&body).Encode(p.Data)
+		contentType, err = "application/json", p.encodeJSON(&body)
 	} else {
 		err = execute(&body, p.Template, "layout", q.frame(p))
 	}
@@ -87,8 +92,26 @@ func (q *request) render(p *page) {
 	io.WriteString(q.w, human.Escape(q.publicLinks(body.String()), "\t\r\n"))
 }
 
+func (p *page) encodeJSON(w io.Writer) error {
+	if p.Space == nil || len(p.Space.Namespaces) == 0 {
+		return json.NewEncoder(w).Encode(p.Data)
+	}
+	data, err := json.Marshal(p.Data)
+	if err != nil {
+		return err
+	}
+	members := map[string]json.RawMessage{}
+	if err := json.Unmarshal(data, &members); err != nil {
+		return err
+	}
+	if members["space"], err = json.Marshal(p.Space); err != nil {
+		return err
+	}
+	return json.NewEncoder(w).Encode(members)
+}
+
 func (q *request) frame(p *page) frame {
-	f := frame{page: p, ReadOnly: q.ReadOnly, At: q.arrived.UTC()}
+	f := frame{page: p, ReadOnly: q.ReadOnly, Posted: q.posted(), At: q.arrived.UTC()}
 	if q.user == nil {
 		return f
 	}

@@ -1,12 +1,15 @@
 package console
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/browse"
 	"millrace/node/access"
 )
 
@@ -56,6 +59,9 @@ func replayLetters(q *request, k admin.Client) (*page, error) {
 	p.Template, p.Data = "queue-replay", d
 	if !q.posted() {
 		f.Field("topic").Value = k.DescribeQueue(q.ctx, g).LetterTopic
+		if f.value("topic") == "" {
+			f.Text = []string{"This queue has no dead letter topic that you may describe. Enter an earlier one."}
+		}
 	}
 	if q.submitted(f) {
 		if o := replayRequest(f, g.Group); f.valid() && d.preview(q, k, g, &o) {
@@ -165,6 +171,31 @@ func lettersLeft(r *admin.Replay) (left []string) {
 		}
 	}
 	return left
+}
+
+// letterStates returns the function that marks the dead letters among a topic's records by their replay.
+func (q *request) letterStates(k admin.Client, topic string) func(context.Context, []browse.Match) {
+	states := &admin.LetterStates{Client: k, Topic: topic,
+		MayDescribe: func(queue string) bool { return q.sees(access.Group, adminapi.ReplayGroup(queue)) }}
+	return func(ctx context.Context, matches []browse.Match) {
+		var letters []*admin.Letter
+		for _, m := range matches {
+			if m.Letter != nil {
+				letters = append(letters, m.Letter)
+			}
+		}
+		states.Add(ctx, letters)
+	}
+}
+
+func replayBadge(l *admin.Letter) badge {
+	switch {
+	case l.AwaitsReplay == nil:
+		return badge{"Replay unknown", ""}
+	case *l.AwaitsReplay:
+		return badge{"Not replayed", "warn"}
+	}
+	return badge{"Replayed or discarded", "good"}
 }
 
 // replayPosition is the page of a replay group, which has offsets but no lag.

@@ -9,6 +9,7 @@ import (
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
 	"millrace/node/access"
+	"millrace/node/config"
 )
 
 func queueRoutes() []route {
@@ -48,7 +49,8 @@ func asQueue(q *request, p *page, name string) {
 		{Label: "Explain", URL: link("queues", name, "explain")},
 		{Label: "Rebalances", URL: link("groups", name, "rebalances")},
 	}
-	if q.may(access.Read, access.Group, name) {
+	letterTopic, _ := admin.GroupOverrides(q.image(), name).Get(config.DeadLetterTopic)
+	if letterTopic != "" && q.may(access.Read, access.Group, name) && q.may(access.Read, access.Topic, letterTopic) {
 		p.Actions = append(p.Actions, anchor{"Replay dead letters", link("queues", name, "replay"), ""})
 	}
 }

@@ -121,6 +121,9 @@ var entityTypes = [...]struct{ name, label, each string }{
 // chosenEntity reads the entity from the form of createQuota.
 func chosenEntity(f *form) (entity kadm.ClientQuotaEntity) {
 	for _, t := range entityTypes {
+		if !f.has(t.name) {
+			continue
+		}
 		switch name, each := f.value(t.name), f.value("each-"+t.name) != ""; {
 		case name != "" && each:
 			f.Field(t.name).Error = "Enter a name or select “" + t.each + "”, not both."
@@ -131,7 +134,7 @@ func chosenEntity(f *form) (entity kadm.ClientQuotaEntity) {
 		}
 	}
 	if len(entity) == 0 && f.valid() {
-		f.Field("user").Error = "Choose a user, a client ID or an IP address."
+		f.Fields[0].Error = "Choose a user, a client ID or an IP address."
 	}
 	return entity
 }
@@ -141,18 +144,17 @@ func createQuota(q *request, k admin.Client) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &form{Submit: "Set quotas", Cancel: link("quotas")}
-	for _, t := range entityTypes {
-		f.Fields = append(f.Fields, &field{Name: t.name, Label: t.label, Value: q.query.Get(t.name)},
-			&field{Name: "each-" + t.name, Label: t.each, Type: "checkbox"})
+	f, forAddress := q.newQuotaForm()
+	p.Tab, p.Tabs = "User or client ID", []anchor{
+		{Label: "User or client ID", URL: link("new-quota")}, {Label: "IP address", URL: link("new-quota") + "?ip="},
 	}
-	for _, kind := range admin.QuotaKinds {
-		f.Fields = append(f.Fields, limitField(kind, ""))
+	if forAddress {
+		p.Tab = p.Tabs[1].Label
 	}
 	if q.submitted(f) {
 		entity, ops := chosenEntity(f), quotaChanges(f, admin.Quota{})
 		if len(ops) == 0 {
-			f.Field(admin.QuotaKinds[0].Name).Error = "Enter at least one limit."
+			f.Fields[slices.IndexFunc(f.Fields, isLimit)].Error = "Enter at least one limit."
 		}
 		if f.valid() && q.addsLimits(k, f, entity) && q.approved(k, f, changecheck.QuotaChanges(entity, ops)...) {
 			if set, err := k.AlterQuotas(q.ctx, entity, ops); f.succeeded(err) {
@@ -160,8 +162,44 @@ func createQuota(q *request, k admin.Client) (*page, error) {
 			}
 		}
 	}
-	p.Template, p.Data, p.Status = "quota-form", f, f.status()
+	p.Template, p.Data, p.Status = "quota-form", quotaFormView{f, forAddress}, f.status()
 	return p, nil
+}
+
+// quotaFormView is the data of quota-form.html.
+type quotaFormView struct {
+	*form
+	ForAddress bool `json:"-"`
+}
+
+func isLimit(in *field) bool {
+	return slices.ContainsFunc(admin.QuotaKinds, func(kind admin.QuotaKind) bool { return kind.Name == in.Name })
+}
+
+// newQuotaForm returns the form for an IP address or for the other entities, with only the limits that they can have.
+// The address may fill it in. A posted value that does not belong to it is an error, and is not ignored.
+func (q *request) newQuotaForm() (f *form, forAddress bool) {
+	given := func(name string) bool { return q.r.PostForm.Get(name) != "" }
+	forAddress = q.query.Has("ip") || given("ip") || given("each-ip")
+	entityType := "user"
+	if forAddress {
+		entityType = "ip"
+	}
+	f = &form{Submit: "Set quotas", Cancel: link("quotas")}
+	for _, t := range entityTypes {
+		if (t.name == "ip") == forAddress || given(t.name) || given("each-"+t.name) {
+			f.Fields = append(f.Fields, &field{Name: t.name, Label: t.label, Value: q.query.Get(t.name)},
+				&field{Name: "each-" + t.name, Label: t.each, Type: "checkbox"})
+		}
+	}
+	for _, kind := range admin.QuotaKinds {
+		in := limitField(kind, q.query.Get(kind.Name))
+		in.Shows = false
+		if kind.AppliesTo(entityType) || given(kind.Name) {
+			f.Fields = append(f.Fields, in)
+		}
+	}
+	return f, forAddress
 }
 
 // addsLimits refuses the form of createQuota if it would replace a limit, which it has not shown. A program's POST acts
@@ -183,6 +221,9 @@ func (q *request) addsLimits(k admin.Client, f *form, entity kadm.ClientQuotaEnt
 		return true
 	}
 	for j, now := range quotaValues(all[i]) {
+		if !f.has(admin.QuotaKinds[j].Name) {
+			continue
+		}
 		if in := f.Field(admin.QuotaKinds[j].Name); now != "" && strings.TrimSpace(in.Value) != "" {
 			in.Error = "This limit is already " + now + "."
 			f.refuse(&problem{http.StatusConflict, all[i].Name + " has such a limit already",
@@ -221,8 +262,7 @@ func editQuota(q *request, k admin.Client) (*page, error) {
 	}
 	f := &form{Submit: "Save quotas", Cancel: link("quotas"), Text: []string{"Each broker enforces these limits separately. Empty a field to remove its limit."}}
 	for i, value := range quotaValues(of) {
-		// Only IP addresses have a connection rate, and they have nothing else.
-		if kind := admin.QuotaKinds[i]; (kind.Name == "connections") == (entity[0].Type == "ip") {
+		if kind := admin.QuotaKinds[i]; kind.AppliesTo(entity[0].Type) {
 			f.Fields = append(f.Fields, limitField(kind, value))
 		}
 	}
@@ -237,12 +277,20 @@ func editQuota(q *request, k admin.Client) (*page, error) {
 		return nil, nil
 	case len(ops) == 0:
 		return q.done(f.Cancel, "The quotas of %s are unchanged.", of.Name)
-	case q.approved(k, f, changecheck.QuotaChanges(entity, ops)...):
+	case q.approved(k, f, listedQuotaChanges(entity, ops)...):
 		if _, err := k.AlterQuotas(q.ctx, entity, ops); f.succeeded(err) {
 			return q.done(f.Cancel, "Changed %s of %s.", count(int64(len(ops)), "quota"), of.Name)
 		}
 	}
 	return f.show(p)
+}
+
+func listedQuotaChanges(entity kadm.ClientQuotaEntity, ops []kadm.AlterClientQuotaOp) []changecheck.Change {
+	changes := changecheck.QuotaChanges(entity, ops)
+	for _, ch := range changes {
+		ch.(*changecheck.Quota).Listed = true
+	}
+	return changes
 }
 
 func removeQuota(q *request, k admin.Client) (*page, error) {
@@ -255,7 +303,9 @@ func removeQuota(q *request, k admin.Client) (*page, error) {
 		name = *entity[0].Name
 	}
 	f := &form{Submit: "Remove quotas", Danger: true, Cancel: link("quotas"), Fields: []*field{confirmation(name)}, Text: []string{
-		"This removes " + count(int64(len(of.Quotas)), "limit") + ". The next most specific quotas then apply, or none."}}
+		"This removes " + count(int64(len(of.Quotas)), "limit") + ". " +
+			"The next most specific quotas then apply, or none.",
+		capitalized(changecheck.ThrottleOutlasts) + "."}}
 	for i, value := range quotaValues(of) {
 		q.shows(quotaLabel(admin.QuotaKinds[i]), value)
 	}

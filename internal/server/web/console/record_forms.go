@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -19,7 +20,7 @@ import (
 )
 
 func (q *request) mayProduce(t *admin.Topic) bool {
-	return !t.Internal && q.may(access.Write, access.Topic, t.Name)
+	return q.isWritable(t) && q.may(access.Write, access.Topic, t.Name)
 }
 
 // producePage returns the page of a form that produces to the route's topic, if the user may do that.
@@ -33,8 +34,19 @@ func producePage(q *request, k admin.Client, tab string) (*page, *admin.Topic, e
 	}
 	q.shows("Topic ID", t.ID)
 	p = belowRecords(p, t.Name, "Produce")
+	p.Space = new(q.spaceOf(k, t.Name))
 	p.Tab, p.Tabs = tab, []anchor{{Label: "One record", URL: link("topics", t.Name, "produce")}, {Label: "From a file", URL: link("topics", t.Name, "upload")}}
 	return p, t, nil
+}
+
+// blockWithoutSpace takes the button from a new form while a topic refuses all records. A submitted one keeps it, so
+// that its values can be sent again.
+func (q *request) blockWithoutSpace(f *form, p *page, topic string) {
+	why, all := q.user.LacksSpace(topic)
+	f.Blocked = all && !q.posted()
+	if f.Blocked && len(p.Space.Namespaces) == 0 { // a disk is low
+		p.Summary = capitalized(why)
+	}
 }
 
 func partitionField() *field {
@@ -82,6 +94,7 @@ func produceRecord(q *request, k admin.Client) (*page, error) {
 			p.Summary += " The original is aborted, but all consumers will get the copy."
 		}
 	}
+	q.blockWithoutSpace(f, p, t.Name)
 	submitted := q.submitted(f)
 	if partition, _, isCopy := strings.Cut(f.value("original"), " "); isCopy {
 		f.Field("partition").Hint = "By default " + partition + ", as for the original. " +
@@ -156,8 +169,9 @@ func (q *request) produce(k admin.Client, records []*kgo.Record) (failed []int, 
 		return nil, err
 	}
 	errs, err := rest.Produce(q.ctx, q.user, k.Kafka, records)
+	lacksSpace, _ := q.user.LacksSpace(records[0].Topic)
 	if err != nil {
-		return nil, &problem{http.StatusServiceUnavailable, "the cluster did not respond in time",
+		return nil, &problem{http.StatusServiceUnavailable, cmp.Or(lacksSpace, "the cluster did not respond in time"),
 			"the records may have been written, so look before you try again"}
 	}
 	for i, err := range errs {
@@ -170,7 +184,12 @@ func (q *request) produce(k admin.Client, records []*kgo.Record) (failed []int, 
 	}
 	first := errs[failed[0]]
 	p := *explain(admin.TopicError{Topic: records[0].Topic, Err: first})
+	refusal, isRefusal := errors.AsType[*rest.Error](first)
 	switch { // the client drops the broker's own message
+	case isRefusal && refusal.Code == http.StatusInsufficientStorage:
+		p = problem{refusal.Code, refusal.Message, "nothing was produced"}
+	case lacksSpace != "" && p.Hint == retryHint:
+		p.Message, p.Hint = lacksSpace, ""
 	case errors.Is(first, kerr.InvalidRecord):
 		p.Message, p.Hint = "the broker refused a record as invalid", "a compacted topic needs a key, and a topic with schema validation needs a schema of its subject"
 	case errors.Is(first, kerr.PolicyViolation):

@@ -35,6 +35,7 @@ func produceFile(q *request, k admin.Client) (*page, error) {
 		return nil, err
 	}
 	f := uploadForm(t.Name, q.afterProduce(t.Name))
+	q.blockWithoutSpace(f, p, t.Name)
 	if q.submitted(f) {
 		u, err := q.readUpload(f, t)
 		if err != nil {

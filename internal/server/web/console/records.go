@@ -64,7 +64,7 @@ func searchForm() *form {
 			{string(browse.Newest), "Newest first"}, {string(browse.Oldest), "Oldest first"}, {string(browse.AtOffset), "From an offset"},
 			{string(browse.AtTime), "From a time"}, {string(browse.End), "Live"},
 		}},
-		{Name: "offset", Label: "Offset", Type: "number", Placeholder: "0"},
+		{Name: "offset", Label: "Offset", Placeholder: "0"},
 		{Name: "time", Label: "Time (UTC) or age", Placeholder: "2026-01-31 14:00 or 15m"},
 		{Name: "partition", Label: "Partition", Type: "number", Placeholder: "All"},
 		{Name: "key", Label: "Key", Placeholder: "Any"},
@@ -218,62 +218,6 @@ func searchProblem(err error) *problem {
 	return explain(err)
 }
 
-// searchProgress is the state of a search, for the page and for its script.
-type searchProgress struct {
-	State   browse.State `json:"state"`
-	Summary string       `json:"summary"`
-	Warning string       `json:"warning,omitempty"`
-	// Searched and Total count offsets.
-	Searched int64 `json:"searched"`
-	Total    int64 `json:"total"`
-	// Unjudged counts the records that may match although they are not listed.
-	Unjudged int64 `json:"unjudged,omitempty"`
-	// Unavailable lists the partitions that were left out.
-	Unavailable []int32 `json:"unavailablePartitions,omitempty"`
-	// Next is the query string that continues the search.
-	Next string `json:"next"`
-}
-
-func (s *recordSearch) progress(u browse.Update) searchProgress {
-	c := u.Cursor
-	p := searchProgress{State: u.State, Searched: c.Covered, Total: c.Covered + u.Remaining, Next: s.address("cursor", c.String())}
-	p.Summary, p.Unjudged = count(c.Matched, "record"), c.Unjudged
-	if s.Selective() {
-		p.Summary = fmt.Sprintf("%s found in %s searched", number(c.Matched), count(c.Scanned, "record"))
-	}
-	if c.Absent > 0 {
-		p.Summary += fmt.Sprintf(" (%s without a field of the filter)", number(c.Absent))
-	}
-	switch {
-	case c.Skipped > 0:
-		p.Summary += ", " + count(c.Skipped, "offset") + " skipped"
-	case u.Remaining > 0:
-		p.Summary += ", " + count(u.Remaining, "offset") + " to go"
-	}
-	if u.State == browse.Spent {
-		p.Summary += ": stopped at the limit of time or bytes"
-	}
-	p.Unavailable = u.Unavailable
-	if u.Unavailable != nil {
-		p.Warning = "These partitions are unavailable and were left out: " + shorten(ids(u.Unavailable), 200) + ". "
-	}
-	if u.Replaced {
-		p.Warning += "The topic was deleted and created again, and is followed from its start. " +
-			"Earlier rows are records of the deleted topic. "
-	}
-	switch {
-	case s.wordInFilter:
-		p.Warning += "The filter is not an expression, so it is searched for as text. "
-	case c.Matched == 0 && browse.LooksLikeFilter(s.form.value("contains")):
-		p.Warning += "“Contains” looks for this text as it is. An expression belongs under “Filter”. "
-	}
-	tally := browse.Tally{Counts: c.Counts, Reasons: u.Reasons}
-	if warning := tally.Warning(&s.Query, c.Matched); warning != "" {
-		p.Warning += strings.ToUpper(warning[:1]) + text(warning[1:]) + "."
-	}
-	return p
-}
-
 // recordList is the data of records.html.
 type recordList struct {
 	Topic   string         `json:"topic"`
@@ -286,6 +230,9 @@ type recordList struct {
 	Export string `json:"-"`
 	// ExportNotice says where open transactions end the download.
 	ExportNotice string `json:"exportNotice,omitempty"`
+
+	// Merged means that the rows are from several partitions.
+	Merged bool `json:"-"`
 
 	Live, Selective, MayProduce bool `json:"-"`
 	// Continue makes the script go on with the search.
@@ -308,11 +255,14 @@ func listRecords(q *request, k admin.Client) (*page, error) {
 	}
 	s := q.parseSearch(t)
 	list := &recordList{Topic: t.Name, Records: []browse.Match{}, Form: s.form, Live: s.Start == browse.End, Selective: s.Selective(), MayProduce: q.mayProduce(t)}
+	list.Merged = s.Partitions == nil && len(t.Partitions) > 1
 	list.Formats, list.Export = formatQuery(s.Formats), s.address("from", string(s.Start))
 	if s.form.valid() {
 		if err := q.fillList(list, s); err != nil {
 			s.form.fail(searchProblem(err))
+			list.NoExport = true
 		}
+		q.letterStates(k, t.Name)(q.ctx, list.Records)
 	}
 	p.Template, p.Data, p.Status, p.Assets = "records", list, s.form.status(), recordAssets()
 	return p, nil
@@ -392,7 +342,9 @@ func streamRecords(q *request, k admin.Client) (*page, error) {
 	if s.Start == browse.End {
 		run = search.Follow
 	}
+	addStates := q.letterStates(k, s.Topic)
 	err = run(stream, s.budget(), func(u browse.Update) error {
+		addStates(stream, u.Matches)
 		var rows strings.Builder
 		if err := execute(&rows, "records", "record-rows", recordList{Topic: s.Topic, Records: u.Matches, Formats: formatQuery(s.Formats)}); err != nil {
 			return err

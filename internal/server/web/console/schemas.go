@@ -304,7 +304,11 @@ func compareVersions(q *request) (*page, error) {
 		return nil, err
 	}
 	to, toErr := s.selected(q, "to", s.latest)
-	from, err := s.selected(q, "from", s.before(to))
+	earlier := s.before(to)
+	if earlier.Version == to.Version && len(s.versions) > 1 && !q.query.Has("from") { // the first has none before it
+		to = s.versions[1]
+	}
+	from, err := s.selected(q, "from", earlier)
 	if err = cmp.Or(toErr, err); err != nil {
 		return nil, err
 	}

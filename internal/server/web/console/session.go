@@ -58,6 +58,9 @@ func logIn(q *request) (*page, error) {
 		return nil, nil
 	}
 	f := q.loginForm()
+	if q.query.Has(sessionEnded) {
+		f.Text = []string{"Your session has ended. Log in, and check whether your last form has taken effect."}
+	}
 	if q.submitted(f) {
 		err := q.server.LogIn(q.w, q.r, f.value("user"), f.value("password"))
 		if err == nil {

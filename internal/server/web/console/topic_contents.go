@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"millrace/internal/api/adminapi"
 	"millrace/internal/client/admin"
 	"millrace/internal/format/serde"
 	"millrace/node"
@@ -17,9 +18,11 @@ type topicContents struct {
 	MaxRecords int64 `json:"maxRecords"`
 	admin.PartitionSize
 	// Subjects are those of the topic's keys and values that exist and that the user may see.
-	Subjects  []string         `json:"subjects"`
-	HasTable  bool             `json:"hasTable"`
-	Retention admin.TopicHolds `json:"retention"`
+	Subjects []string `json:"subjects"`
+	// Stored is the size of all replicas, as its namespace counts it. It is for a user who may not see the others.
+	Stored    *adminapi.StoredSize `json:"stored,omitempty"`
+	HasTable  bool                 `json:"hasTable"`
+	Retention admin.TopicHolds     `json:"retention"`
 
 	// Tiered means that some partition is known to have remote bytes.
 	Tiered bool `json:"-"`
@@ -49,6 +52,14 @@ func (q *request) describeContents(k admin.Client, t *admin.Topic) (topicContent
 	running.Go(func() { c.Retention = q.visibleHolds(k.TopicHolds(q.ctx, t.Name)) })
 	if c.SeesSizes { // a denied request would be audited at each refresh
 		running.Go(func() { sizes = k.MeasurePartitions(q.ctx, t) })
+	} else if n := q.image().NamespaceOf(t.Name); n != nil {
+		running.Go(func() {
+			for _, used := range q.usageOf(k, n.Prefix).Topics {
+				if used.Topic == t.Name {
+					c.Stored = &used.StoredSize
+				}
+			}
+		})
 	}
 	for _, part := range []serde.Part{serde.Key, serde.Value} {
 		if _, err := q.schemas.Versions(q.ctx, q.user, part.Subject(t.Name), false); err == nil {

@@ -23,7 +23,7 @@ func deleteTopic(q *request, k admin.Client) (*page, error) {
 	if ms := q.server.Broker().Gateway().UndeleteWindowMs(t.Name); ms > 0 {
 		window = duration(float64(ms) / 1000)
 		outlook = "The topic can be restored for " + window + ", under Topics > Deleted. " +
-			"Until then it keeps its disk space."
+			"Until then it keeps its disk space, unless you purge it there."
 	}
 	f := &form{Submit: "Delete topic", Danger: true, Cancel: link("topics", t.Name),
 		Fields: []*field{confirmation(t.Name)}}

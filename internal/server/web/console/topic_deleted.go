@@ -18,8 +18,11 @@ import (
 )
 
 func deletedTopicRoutes() []route {
-	return append(formRoutes("deleted-topics/{id}/undelete", withAdmin(undeleteTopic)),
-		route{pattern: "GET deleted-topics", handler: withAdmin(listDeletedTopics)})
+	return slices.Concat(
+		formRoutes("deleted-topics/{id}/undelete", withAdmin(undeleteTopic)),
+		formRoutes("deleted-topics/{id}/purge", withAdmin(purgeTopic)),
+		[]route{{pattern: "GET deleted-topics", handler: withAdmin(listDeletedTopics)}},
+	)
 }
 
 // deletedTopics is the data of topics-deleted.html.
@@ -30,6 +33,9 @@ type deletedTopics struct {
 	List   *listing                `json:"list,omitempty"`
 	// Sizes means that the user may see them.
 	Sizes, MayUndelete bool `json:"-"`
+	// Purgeable has the names that the user may purge, and Window the address of the brokers' undelete window.
+	Purgeable map[string]bool `json:"-"`
+	Window    string          `json:"-"`
 }
 
 // deletedTopics returns the topics that can be restored and that the user may describe, the latest deletion first.
@@ -38,13 +44,18 @@ func (q *request) deletedTopics(k admin.Client) (*deletedTopics, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A prefixed ACL may allow a new name, so the form is offered to every user.
-	d := &deletedTopics{Sizes: q.seesCluster(), MayUndelete: !q.ReadOnly}
+	d := &deletedTopics{Sizes: q.seesCluster(), MayUndelete: q.mayCreateTopics(), Purgeable: map[string]bool{}}
+	if q.user.Allowed(access.DescribeConfigs, access.Cluster, access.ClusterName) {
+		d.Window = link("brokers", allBrokers, "configs") + "?q=undelete"
+	}
 	d.Topics = slices.DeleteFunc(all, func(t adminapi.DeletedTopic) bool { return !q.sees(access.Topic, t.Name) })
 	slices.SortStableFunc(d.Topics, func(a, b adminapi.DeletedTopic) int {
 		return cmp.Compare(b.DeletedAt, a.DeletedAt)
 	})
 	for i := range d.Topics {
+		if name := d.Topics[i].Name; q.mayPurge(name) {
+			d.Purgeable[name] = true
+		}
 		if !d.Sizes {
 			d.Topics[i].Bytes = -1
 		}
@@ -85,17 +96,56 @@ func orDeleted(h func(*request, admin.Client) (*page, error)) handler {
 	})
 }
 
-func undeleteTopic(q *request, k admin.Client) (*page, error) {
+// deletedTopic returns the route's deleted topic, and declares it as the form's object.
+func (q *request) deletedTopic(k admin.Client) (t adminapi.DeletedTopic, _ error) {
 	d, err := q.deletedTopics(k)
 	if err != nil {
-		return nil, err
+		return t, err
 	}
 	i := slices.IndexFunc(d.Topics, func(t adminapi.DeletedTopic) bool { return t.ID == q.name("id") })
 	if i < 0 {
-		return nil, &problem{http.StatusNotFound, "there is no such deleted topic",
+		return t, &problem{http.StatusNotFound, "there is no such deleted topic",
 			"it has been restored already, or was purged"}
 	}
-	t := d.Topics[i]
+	t = d.Topics[i]
+	// A topic keeps its ID when it is restored, so only the time tells one of its deletions from the next.
+	q.shows("Deleted topic", t.Name)
+	q.shows("Deleted at", human.TimestampUTC(t.DeletedAt))
+	return t, nil
+}
+
+func (q *request) mayPurge(topic string) bool {
+	return q.may(access.Delete, access.Topic, topic) || q.mayOnCluster(access.Delete)
+}
+
+func purgeTopic(q *request, k admin.Client) (*page, error) {
+	t, err := q.deletedTopic(k)
+	if err == nil && !q.mayPurge(t.Name) {
+		err = q.require(access.Delete, access.Topic, t.Name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	f := &form{Submit: "Purge topic", Danger: true, Cancel: link("deleted-topics"),
+		Fields: []*field{confirmation(t.Name)}}
+	f.Text = []string{"This removes the topic that was deleted at " + human.TimestampUTC(t.DeletedAt) + ", with the " +
+		"records of its " + count(int64(t.Partitions), "partition") + ", and frees its disk space. " +
+		"It cannot be restored afterwards."}
+	if _, taken := q.image().Topic(t.Name); taken {
+		f.Text = append(f.Text, "The present topic named `"+t.Name+"` is another one, and stays.")
+	}
+	if q.confirmed(f, t.Name) && f.succeeded(k.PurgeTopic(q.ctx, t)) {
+		return q.done(f.Cancel, "Purged topic %s.", t.Name)
+	}
+	crumbs := []anchor{{Label: "Topics", URL: link("topics")}, {Label: "Deleted", URL: f.Cancel}}
+	return f.show(&page{Section: "Topics", Title: "Purge " + t.Name, Crumbs: crumbs})
+}
+
+func undeleteTopic(q *request, k admin.Client) (*page, error) {
+	t, err := q.deletedTopic(k)
+	if err != nil {
+		return nil, err
+	}
 	f := &form{Submit: "Undelete topic", Cancel: link("deleted-topics"), Text: []string{
 		"This restores the topic with its " + count(int64(t.Partitions), "partition") + ", records, configs and " +
 			"committed offsets. It was deleted at " + human.TimestampUTC(t.DeletedAt) + ".",
@@ -108,9 +158,6 @@ func undeleteTopic(q *request, k admin.Client) (*page, error) {
 			"Restore this one beside it, or first stop the clients and delete the other.")
 		name.Value += "-restored"
 	}
-	// A topic keeps its ID when it is restored, so only the time tells one of its deletions from the next.
-	q.shows("Deleted topic", t.Name)
-	q.shows("Deleted at", human.TimestampUTC(t.DeletedAt))
 	if q.submitted(f) {
 		as := name.Value
 		switch err := k.UndeleteTopic(q.ctx, t, as); {

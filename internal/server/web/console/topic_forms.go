@@ -8,6 +8,7 @@ import (
 
 	"millrace/internal/base/human"
 	"millrace/internal/client/admin"
+	"millrace/internal/client/changecheck"
 	"millrace/node/access"
 )
 
@@ -25,7 +26,7 @@ func createTopic(q *request, k admin.Client) (*page, error) {
 		if err != nil {
 			f.Field("configs").Error = err.Error()
 		}
-		if f.valid() {
+		if f.valid() && q.approved(k, f, changecheck.NewTopicConfigs(name, configs)...) {
 			if _, err := k.CreateTopics(q.ctx, []string{name}, int32(partitions), int16(replicas), configs, false); f.succeeded(err) {
 				if !q.user.Allowed(access.Describe, access.Topic, name) {
 					return q.done(link("topics"), "Created topic %s.", name)
@@ -51,6 +52,9 @@ func parseConfigs(list string) (map[string]*string, error) {
 		value, err := human.ConfigValue(name, strings.TrimSpace(value))
 		if err != nil {
 			return nil, err
+		}
+		if earlier := configs[name]; earlier != nil && *earlier != value {
+			return nil, fmt.Errorf("`%s` is given twice, with different values", name)
 		}
 		configs[name] = &value
 	}

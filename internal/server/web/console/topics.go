@@ -8,6 +8,7 @@ import (
 	"millrace/internal/client/admin"
 	"millrace/node"
 	"millrace/node/access"
+	"millrace/node/catalog"
 )
 
 func topicRoutes() []route {
@@ -39,6 +40,8 @@ type topicRow struct {
 	Consumers []string           `json:"consumers"`
 	Readers   admin.TopicReaders `json:"readers"`
 	State     badge              `json:"-"`
+	// NamespaceFull means that the topic's producers are refused.
+	NamespaceFull bool `json:"namespaceFull,omitempty"`
 }
 
 // topicNames returns the topics that the user may describe, with their partition counts. It reads the broker's own metadata, since
@@ -134,6 +137,7 @@ func listTopics(q *request, k admin.Client) (*page, error) {
 	for i := range rows {
 		rows[i].describe(placed[rows[i].Name], a)
 		rows[i].setReaders(readers[rows[i].Name])
+		rows[i].NamespaceFull = q.image().FullNamespaceOf(rows[i].Name) != nil
 	}
 	p := &page{Template: "topics", Section: "Topics", Title: "Topics", Refresh: q.refreshFor(a), Data: struct {
 		Topics   []topicRow `json:"topics"`
@@ -141,7 +145,8 @@ func listTopics(q *request, k admin.Client) (*page, error) {
 		Internal bool       `json:"-"`
 		Load     bool       `json:"-"`
 	}{rows, l, q.query.Has("internal"), q.seesCluster()}}
-	if !q.ReadOnly { // a prefixed ACL may allow names that are not known yet
+	p.Space = new(q.ownSpace(k, catalog.BudgetFull))
+	if q.mayCreateTopics() {
 		p.Actions = []anchor{{"Create topic", link("new-topic"), "primary"}}
 	}
 	return p, nil
@@ -162,19 +167,36 @@ func topicPage(q *request, k admin.Client, tab string) (*page, *admin.Topic, err
 	if q.markReassignments(t) > 0 {
 		p.Badges = append(p.Badges, badge{"Reassigning", "info"})
 	}
+	if q.image().FullNamespaceOf(name) != nil {
+		p.Badges = append(p.Badges, badge{"Namespace full", "bad"})
+	}
 	p.Tabs = []anchor{
 		{Label: "Partitions", URL: link("topics", name)},
 		{Label: "Records", URL: link("topics", name, "records")},
 		{Label: "Consumers", URL: link("topics", name, "consumers")},
 		{Label: "Configs", URL: link("topics", name, "configs")},
 	}
-	if !t.Internal && q.may(access.Alter, access.Topic, name) {
+	if adminapi.OwnTopicHolds(name) == "" && q.isWritable(t) && q.may(access.Alter, access.Topic, name) {
 		p.Actions = append(p.Actions, anchor{"Add partitions", link("topics", name, "partitions"), ""})
 	}
+	if q.mayEmpty(name) {
+		p.Actions = append(p.Actions, anchor{"Empty", link("topics", name, "empty"), "danger"})
+	}
 	if !t.Internal && q.may(access.Delete, access.Topic, name) {
-		p.Actions = append(p.Actions, anchor{"Empty", link("topics", name, "empty"), "danger"}, anchor{"Delete", link("topics", name, "delete"), "danger"})
+		p.Actions = append(p.Actions, anchor{"Delete", link("topics", name, "delete"), "danger"})
 	}
 	return p, t, nil
+}
+
+// isWritable is false for an internal topic, a mirror, and a topic that is being restored.
+func (q *request) isWritable(t *admin.Topic) bool {
+	stored, exists := q.image().Topic(t.Name)
+	return !t.Internal && (!exists || q.image().ReadOnly(stored) == "")
+}
+
+// mayEmpty reports whether to offer emptying a topic.
+func (q *request) mayEmpty(topic string) bool {
+	return q.may(access.Delete, access.Topic, topic) && admin.NeverEmptiable(q.image(), topic) == nil
 }
 
 // markReassignments sets the reassignments of a topic's partitions, and counts them. It reads the broker's own metadata,
@@ -207,6 +229,7 @@ func showPartitions(q *request, k admin.Client) (*page, error) {
 	summary.describe(t, a)
 	summary.setReaders(k.Readers(q.ctx, admin.ReadersQuery{Topics: []string{t.Name}})[t.Name])
 	contents, rows := q.describeContents(k, t)
+	p.Space = new(q.spaceOf(k, t.Name))
 	rows, l := paginate(q, "partitions", rows, nil, nil)
 	p.Template, p.Refresh, p.Data = "topic", q.refreshFor(a), struct {
 		Topic      topicRow       `json:"topic"`

@@ -163,7 +163,9 @@ func deleteUser(q *request, k admin.Client) (*page, error) {
 	}
 	name := q.name("user")
 	f := &form{Submit: "Delete user", Danger: true, Cancel: link("users"), Fields: []*field{confirmation(name)}, Text: []string{
-		"This deletes the user's credentials. Its ACLs and quotas remain, and would apply to a new user of the same name."}}
+		"This deletes the user's credentials. Its ACLs and quotas remain, " +
+			"and would apply to a new user of the same name.",
+		capitalized(changecheck.ConnectionsOutlast) + "."}}
 	if name == q.userName() {
 		f.Text = append(f.Text, "This is your own user, so you will be logged out.")
 	}

@@ -41,6 +41,24 @@ func (q *request) seesAll(on access.Resource) bool {
 	return true
 }
 
+// mayCreateTopics reports whether the user may create a topic of any name.
+func (q *request) mayCreateTopics() bool {
+	const unusual = "\x00"
+	if q.mayOnCluster(access.Create) || q.may(access.Create, access.Topic, unusual) {
+		return true
+	}
+	for e := range q.image().Entries.All {
+		name := e.Name
+		if e.Pattern == access.Prefixed {
+			name += unusual
+		}
+		if e.Allow && e.Resource == access.Topic && q.may(access.Create, access.Topic, name) {
+			return true
+		}
+	}
+	return false
+}
+
 // seesAllSubjects is seesAll for the Schema Registry, where a subject's topic or the cluster decides unless an ACL
 // denies it.
 func (q *request) seesAllSubjects() bool {

@@ -202,7 +202,11 @@
     chart?.querySelectorAll("b").forEach((value, i) => (value.textContent = values[i] ?? value.dataset.latest ?? ""));
   }
 
-  document.addEventListener("DOMContentLoaded", () => schedule(document));
+  document.addEventListener("DOMContentLoaded", () => {
+    // Back cannot return to the response to a form, which no browser stores. This makes it open the form instead.
+    if (document.querySelector("main[data-posted]")) history.replaceState(null, "", location.href);
+    schedule(document);
+  });
   document.addEventListener("visibilitychange", resume);
   setInterval(showAge, 500);
   // A page that follows a stream reports each line that arrives, and the end with the detail false.

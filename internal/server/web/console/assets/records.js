@@ -11,6 +11,7 @@
  * @property {number} searched
  * @property {number} total
  * @property {string} [warning]
+ * @property {boolean} [noExport]
  * @property {string} [error]
  * @property {string} [hint]
  */
@@ -36,13 +37,18 @@ async function* readLines(body) {
 }
 
 /**
- * @param {string} message
+ * @param {string} message may have `code` in backquotes
  * @returns {void}
  */
 function warn(message) {
   const notice = document.getElementById("search-warning");
   if (notice) notice.hidden = !message;
-  setText(notice?.querySelector("p"), message.charAt(0).toUpperCase() + message.slice(1));
+  const paragraph = notice?.querySelector("p");
+  const sentence = message.charAt(0).toUpperCase() + message.slice(1);
+  const parts = sentence.split("`");
+  if (parts.length % 2 === 0) return setText(paragraph, sentence);
+  if (paragraph?.textContent === parts.join("")) return;
+  paragraph?.replaceChildren(...parts.map((part, i) => (i % 2 ? Object.assign(document.createElement("code"), { textContent: part }) : part)));
 }
 
 /**
@@ -104,6 +110,7 @@ function connectList(list, body) {
     setText(document.getElementById("search-summary"), line.summary);
     Object.assign(list.querySelector("progress") ?? {}, { max: line.total || 1, value: line.searched });
     warn(line.warning ?? "");
+    document.getElementById("search-export")?.toggleAttribute("hidden", line.noExport ?? false);
     if (live) document.dispatchEvent(new CustomEvent("millrace:stream", { detail: true }));
     latest = line;
   }
