@@ -40,6 +40,7 @@ func TestRegisteredNumbers(t *testing.T) {
 		"mirror: call +63", "mirror: call +64", "mirror: call +71",
 		"tables: call +57", "tables: call +58", "tables: call +59",
 		"routing: call +90", "routelimit: call +93",
+		"holds: call +184", "holds: call +186", "holds: call +185",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

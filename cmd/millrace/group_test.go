@@ -186,7 +186,9 @@ func TestGroupWithMembers(t *testing.T) {
 			millrace("", "group", "reset-offsets", group, "--all-topics", "--to-earliest", "--execute", at).
 				wantError(t, cli.ExitRefused, "has active members", "stop its consumers")
 			millrace("", "group", "reset-offsets", group, "--all-topics", "--to-earliest", at).want(t, 0,
-				"TOPIC"+strings.Repeat(" ", len(topic)-3)+"PARTITION  START  END  CURRENT  NEW  \n"+topic+"  0          0      5    2        0    \n")
+				"TOPIC"+strings.Repeat(" ", len(topic)-3)+"PARTITION  START  END  CURRENT  NEW  \n"+
+					topic+"  0          0      5    2        0    \n"+
+					topic+"  1          0      5    -        0    no committed offset\n")
 			millrace("", "group", "delete-offsets", group, "--topic", topic, at).wantError(t, cli.ExitRefused, "subscribe")
 		})
 	}

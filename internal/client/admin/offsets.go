@@ -220,9 +220,20 @@ func (k Client) CommitReset(ctx context.Context, group string, plan []OffsetRese
 	} else if kind == "share" {
 		return k.CommitShareReset(ctx, group, plan)
 	}
+	// A broker commits the offsets of the allowed topics even if it denies others, which would leave half a reset.
+	topics := planTopics(plan)
+	if len(topics) > 1 {
+		denied, err := k.deniedTopics(ctx, topics, kmsg.ACLOperationRead)
+		if err != nil {
+			return GroupError{group, err}
+		}
+		if len(denied) > 0 {
+			return GroupError{group, TopicError{Topic: denied[0], Err: kerr.TopicAuthorizationFailed}}
+		}
+	}
 	responses, err := k.Admin.CommitOffsets(ctx, group, resetOffsets(plan))
 	if err != nil {
-		return GroupError{group, k.nameDenied(ctx, err, planTopics(plan), kmsg.ACLOperationRead)}
+		return GroupError{group, k.nameDenied(ctx, err, topics, kmsg.ACLOperationRead)}
 	}
 	for _, r := range plan {
 		a, ok := responses.Lookup(r.Topic, r.Partition)

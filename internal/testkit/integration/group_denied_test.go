@@ -54,10 +54,18 @@ func TestAGroupWithADeniedTopic(t *testing.T) {
 
 		reset.Topics = []string{"own", "other"}
 		_, planErr := k.PlanReset(t.Context(), reset)
-		for _, err := range []error{planErr, k.CommitReset(t.Context(), group, []admin.OffsetReset{{Topic: "other"}})} {
+		commit := func(plan ...admin.OffsetReset) error { return k.CommitReset(t.Context(), group, plan) }
+		denied, moved := admin.OffsetReset{Topic: "other"}, plan[0]
+		moved.New = 1
+		for _, err := range []error{planErr, commit(denied), commit(moved, denied)} {
 			if denial, _ := errors.AsType[admin.TopicError](err); denial.Topic != "other" {
 				t.Errorf("%s: got the error %v, want one that names the denied topic", group, err)
 			}
+		}
+		g, err = k.DescribeVisibleGroup(t.Context(), group)
+		wantOutcome(t, group, err, "")
+		if got := g.Partitions[0].Committed; got != 0 {
+			t.Errorf("%s: got the offset %d after a denied reset, want it unchanged at 0", group, got)
 		}
 	}
 }

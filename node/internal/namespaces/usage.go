@@ -16,7 +16,9 @@ const usageMaxAge = time.Second
 
 // usage serves adminapi.CallNamespaceUsage.
 func (s *Service) usage(c *core.Request, q *adminapi.NamespaceUsageRequest) (*adminapi.NamespaceUsageReport, error) {
-	if !c.AllowedOnAny(access.Describe, access.Topic) {
+	// Each of these operations implies DESCRIBE on its topic, but not for the question whether any topic is allowed.
+	implying := []access.Operation{access.Describe, access.Read, access.Write, access.Delete, access.Alter}
+	if !slices.ContainsFunc(implying, func(o access.Operation) bool { return c.AllowedOnAny(o, access.Topic) }) {
 		if code := c.Authorize(core.OnCluster(access.Describe)); code != wire.ErrNone {
 			return nil, code
 		}

@@ -120,8 +120,8 @@ func TestNamespaceCommands(t *testing.T) {
 	c.write("password", "shop-secret")
 	c.apply("a", `users: {shop: {password: {file: password}}}
 acls:
-  - {principal: "User:shop", allow: describe, resource: "shop.*"}
-  - {principal: "User:shop", allow: describe, resource: "new.*"}
+  - {principal: "User:shop", allow: read, resource: "shop.*"}
+  - {principal: "User:shop", allow: write, resource: "new.*"}
 quotas:
   - {user: shop, producer_byte_rate: 10MB}
   - {user: shop, clientId: batch, producer_byte_rate: 1MB}
