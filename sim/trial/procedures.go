@@ -87,7 +87,7 @@ func procedureKinds() []procedureKind {
 		{name: procedureNamespaces, check: checks.O18, chance: 0.1, atEnd: true, run: shareCluster},
 		{name: procedureCopy, check: checks.O21, chance: 0.1, atEnd: true, run: startCopy},
 		{name: procedureDeclared, check: checks.O22, chance: 0.1, atEnd: true, run: revertUsers},
-		{name: procedureWidth, check: checks.P11, chance: 0.05, atEnd: true, run: loadManyPartitions},
+		{name: procedureWidth, check: checks.P11, chance: 0.1, atEnd: true, run: loadManyPartitions},
 		{name: procedureNeighbour, check: checks.O23, chance: 0.1, atEnd: true, run: disturbNeighbour},
 		{name: procedureQuorum, check: checks.O12, atEnd: true, destructive: true, run: recoverQuorum,
 			avoided: []*checks.Exemption{checks.AvoidCrashedSurvivor}},

@@ -12,7 +12,10 @@ func TestManifestKeepsTuples(t *testing.T) {
 		m.Schema.Fields = append(m.Schema.Fields, iceberg.Field{ID: i + 1, Name: string(rune('a' + i)), Type: iceberg.Type{Kind: kind}})
 		m.Spec.Fields = append(m.Spec.Fields, iceberg.PartitionField{SourceID: i + 1, FieldID: iceberg.FirstPartitionFieldID + i, Name: "same", Transform: iceberg.Identity})
 	}
-	full := []iceberg.PartitionValue{{true, 1, ""}, {true, -2, ""}, {true, 1 << 40, ""}, {true, -3, ""}, {true, 0, ""}}
+	var full []iceberg.PartitionValue
+	for _, n := range []int64{1, -2, 1 << 40, -3, 0} {
+		full = append(full, iceberg.PartitionValue{Valid: true, Int: n})
+	}
 	for _, tuple := range [][]iceberg.PartitionValue{full, make([]iceberg.PartitionValue, len(full))} {
 		m.Entries = append(m.Entries, iceberg.ManifestEntry{Status: iceberg.Added, File: iceberg.DataFile{Path: "f", Tuple: tuple}})
 	}
