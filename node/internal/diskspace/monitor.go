@@ -49,6 +49,8 @@ type Monitor struct {
 	Allowance *shard.Allowance
 	// Moves is the part of Allowance that the copies of reassignments may take; see MoveHeadroom.
 	Moves *shard.Allowance
+	// Copying counts the bytes that copies have taken and may not have written yet, so that no check grants them again.
+	Copying *host.Counter
 	// Usage is the last measurement.
 	Usage *host.Snapshot[host.Usage]
 	// Data is which kinds of writes the data volume alone allows.
@@ -68,7 +70,7 @@ func NewMonitor(h host.Host, o Options, numbers *shard.Metrics) *Monitor {
 		Current:   host.NewSnapshot(h.Tasks, &shard.Space{Produce: true, Coordinate: true, Grow: true}),
 		Allowance: shard.NewAllowance(h.Tasks), reserve: reserveFile{h.Disk, datadir.ReserveName, host.NewCounter(h.Tasks)},
 	}
-	s.Moves = shard.NewAllowance(h.Tasks)
+	s.Moves, s.Copying = shard.NewAllowance(h.Tasks), host.NewCounter(h.Tasks)
 	s.Data = host.NewSnapshot(h.Tasks, s.Current.Peek())
 	s.inodes = newInodeMonitor(h.Tasks)
 	if datadir.WALOnOwnVolume(h) {
@@ -89,7 +91,7 @@ func (s *Monitor) Attach(log *wal.Log, partitions *partition.Shared) {
 // disk, so the space that accepted but unwritten data will need counts as used.
 func (s *Monitor) Check() {
 	left, leftForMoves, before := s.Allowance.Left(), s.Moves.Left(), s.reservedSpace()
-	temporary := s.Partitions.CompactionUsage().Temporary()
+	temporary, copying := s.Partitions.CompactionUsage().Temporary(), s.Copying.Peek()
 	usage, err := s.MeasureData()
 	if err != nil {
 		s.o.Fail(err)
@@ -118,7 +120,7 @@ func (s *Monitor) Check() {
 		admissible = -1 // this also stops the copies from other replicas
 	}
 	s.Allowance.Set(min(maxAdmissible(free, produceMark), admissible), left)
-	s.Moves.Set(free(0)-high-MoveHeadroom(usage.Total), leftForMoves)
+	s.Moves.Set(free(0)-copying-high-MoveHeadroom(usage.Total), leftForMoves)
 	current := allowedByBoth(allowedByBoth(data, log), inodes)
 	current.WALFull, current.InodesFull = !log.Produce, !inodes.Produce
 	s.publish(current)

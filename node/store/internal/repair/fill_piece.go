@@ -38,6 +38,8 @@ func (f *Filler) pullPiece(j *fillJob, c *fileCopy) (bool, error) {
 		return false, errors.New("malformed response")
 	}
 	batches := response[n:]
+	f.o.Space.Copying.Add(int64(len(batches)))
+	defer f.o.Space.Copying.Add(-int64(len(batches)))
 	j.lacksSpace = !f.takeSpace(j, from, len(batches))
 	if j.lacksSpace {
 		j.publish()
