@@ -17,6 +17,7 @@ import (
 	"millrace/node/datadir"
 	"millrace/node/host"
 	"millrace/node/shard"
+	_ "millrace/node/tablefeature"
 	"millrace/sim"
 	"millrace/sim/client"
 	"millrace/wal"

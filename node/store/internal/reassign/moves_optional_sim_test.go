@@ -280,6 +280,7 @@ func TestCopyLeavesSpaceForProducers(t *testing.T) {
 			s.Write(large, strings.Repeat("x", valueBytes))
 		}
 		s.Nodes[2].SetCapacity(capacity)
+		s.Host.Clock.Sleep(2 * time.Second) // until the broker has measured the smaller disk
 		beginMove(s, large, 3)
 		for range 20 {
 			s.Host.Clock.Sleep(time.Second)
