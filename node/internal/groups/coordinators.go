@@ -69,18 +69,6 @@ func WriteGroup[R group.Response](s *Service, c *core.Request, groupID string, r
 	return answer.(R)
 }
 
-// explainRefusal returns the message of a response, or the reason if the memory limit has refused a new group. The
-// responses of the older APIs have no field for it.
-func (s *Service) explainRefusal(c *core.Request, code wire.ErrorCode, message string) string {
-	principal := c.Principal.User()
-	if code != wire.ErrCoordinatorLoadInProgress || message != "" || !s.budget.RefusesNew(principal) {
-		return message
-	}
-	held := s.budget.Holders().Describe(principal, s.budget.Limit())
-	message = "the broker's groups are at their memory limit (" + held + "): see `millrace cluster health`"
-	return c.NameLargestHolders(message, s.budget)
-}
-
 // readGroup is a linearizable read: it passes a ReadIndex on the group's partition before it asks the coordinator. A deposed
 // coordinator has noticed by then.
 func readGroup[R group.Response](s *Service, c *core.Request, groupID string, r group.Request, deadline host.Instant) R {
