@@ -5,7 +5,7 @@ import "sync/atomic"
 const (
 	// requestSteps suffice for any one record, with the search for its reasons.
 	requestSteps = 5_000_000
-	// requestStepsPerByte is what a batch has on produce.
+	// requestStepsPerByte leaves room for codes from a long oneOf, which take over 100.
 	requestStepsPerByte = 512
 )
 

@@ -11,7 +11,7 @@ const (
 	// A batch may take baseSteps, which suffice for any one record, and stepsPerByte for each byte of its records. The
 	// costliest example of SchemaStore takes 9, and an array of codes from a oneOf of 500 takes over 100.
 	baseSteps    = 2_000_000
-	stepsPerByte = 512
+	stepsPerByte = 256
 	// stepTime estimates a step. One may take maxStepTime before the rest counts against timeLimit.
 	stepTime    = 32 * time.Nanosecond
 	maxStepTime = 8 * stepTime
