@@ -49,8 +49,9 @@ func BenchmarkWaiterSet(b *testing.B) {
 				waiters[i] = &namedWaiter{number: i}
 				set.add(waiters[i])
 			}
+			random := rand.New(rand.NewPCG(1, 2))
 			for b.Loop() {
-				w := waiters[rand.IntN(size)]
+				w := waiters[random.IntN(size)]
 				set.remove(w)
 				set.add(w)
 			}

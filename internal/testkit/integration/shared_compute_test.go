@@ -42,9 +42,12 @@ func TestValidationHasOneBudgetForABatch(t *testing.T) {
 	for topic, s := range map[string]struct {
 		format, text string
 		payload      []byte
+		want         error
 	}{
-		"json": {"JSON", `{"$ref":"#/definitions/d0","definitions":{` + doubling.String() + `"d16":{}}}`, []byte("1")},
-		"avro": {"AVRO", `{"type":"array","items":"null"}`, append(binary.AppendVarint(nil, 8000), 0)},
+		"json": {"JSON", `{"$ref":"#/definitions/d0","definitions":{` + doubling.String() + `"d16":{}}}`, []byte("1"),
+			kerr.InvalidRecord},
+		// The limit for each Avro record keeps the costliest ones within a batch's budget.
+		"avro": {"AVRO", `{"type":"array","items":"null"}`, append(binary.AppendVarint(nil, 8000), 0), nil},
 	} {
 		// A batch that is begun again must not have been stamped.
 		c.Topic(topic, 1, "millrace.value.schema.check", "full", "message.timestamp.type", "LogAppendTime")
@@ -54,8 +57,8 @@ func TestValidationHasOneBudgetForABatch(t *testing.T) {
 		if err := produceInOneBatch(t, c, topic, 5, value); err != nil {
 			t.Errorf("%s: got %v for five costly records, want them accepted", topic, err)
 		}
-		if err := produceInOneBatch(t, c, topic, 5000, value); !errors.Is(err, kerr.InvalidRecord) {
-			t.Errorf("%s: got %v for 5,000 costly records, want INVALID_RECORD", topic, err)
+		if err := produceInOneBatch(t, c, topic, 5000, value); !errors.Is(err, s.want) {
+			t.Errorf("%s: got %v for 5,000 costly records, want %v", topic, err, s.want)
 		}
 	}
 }

@@ -52,7 +52,7 @@ func otherUsers(c *core.Config) *adminapi.OtherUsers {
 		switch {
 		case l.Protocol.Login():
 			users.Any = users.Any || slices.Contains(l.SASL.Mechanisms, "OAUTHBEARER")
-			users.Names = slices.AppendSeq(users.Names, maps.Keys(l.SASL.Users))
+			users.Names = append(users.Names, slices.Sorted(maps.Keys(l.SASL.Users))...)
 		case l.Protocol.TLS():
 			users.Any = true
 		}
